@@ -21,7 +21,7 @@ set(packaging CMakeLists.txt src/CMakeLists.txt src/cmake)
 
 take_turns(0 "package/(examples_of_.*|outside_ledger)" include tests/consumer)
 take_turns(0 "cluster/(auth_.*|differential_auth|rights)" ${kv}/auth ${kv}/rpc/auth tests/differential)
-take_turns(0 "cluster/(memory_caps|limits|catch_up)" ${kv}/grpc ${kv}/process ${kv}/watch)
+take_turns(0 "cluster/(memory_caps|mixed_clients|limits|catch_up)" ${kv}/grpc ${kv}/process ${kv}/responses ${kv}/watch)
 take_turns(0 "cluster/(site_loss|bad_links.*|hanging_disk|new_member_with_late_clock)" src/transport src/tls tests/jepsen-lite)
 take_turns(0 "cluster/(shards_faults|upgrade_to_hosts)" src/hub examples/shards)
 take_turns(0 "cluster/grpc_.*" src/transport examples/grpc)

@@ -1,6 +1,6 @@
 # The example server: raftkit with etcd's v3 API. Layers, each knowing only those before it:
 # kvstore_proto, kvstore_platform, kvstore_encoding, kvstore_auth, kvstore_credentials, kvstore_mvcc, kvstore_state_machine,
-# kvstore_lease, kvstore_watch, kvstore_grpc, kvstore_server (all other folders). README.md lists the folders.
+# kvstore_responses, kvstore_lease, kvstore_watch, kvstore_grpc, kvstore_server (all other folders). README.md lists the folders.
 
 # Generated code: without our warnings, "proto/rpc.pb.h" as if it stood beside its source.
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
@@ -24,7 +24,8 @@ function(kvstore_layer name)
 endfunction()
 
 kvstore_layer(platform
-  SOURCES platform/container_linux.cpp platform/heap_linux.cpp platform/process_usage_linux.cpp platform/service_manager_linux.cpp
+  SOURCES platform/container_linux.cpp platform/heap_linux.cpp platform/memory_pool.cpp
+          platform/process_usage_linux.cpp platform/service_manager_linux.cpp
           platform/tcp_socket_linux.cpp platform/thread_name_linux.cpp platform/thread_pool.cpp platform/unix_socket_linux.cpp
   LIBRARIES raftkit::raftkit)
 kvstore_layer(encoding SOURCES encoding/base64.cpp LIBRARIES raftkit::raftkit)
@@ -39,15 +40,19 @@ kvstore_layer(mvcc
           mvcc/store.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp mvcc/writer_values.cpp
           mvcc/hash/agreement.cpp mvcc/hash/hasher.cpp mvcc/hash/history_hash.cpp
           mvcc/value_collector.cpp mvcc/values/damage.cpp
-          mvcc/values/value_files.cpp mvcc/values/value_log.cpp mvcc/values/victims.cpp
+          mvcc/values/value_files.cpp mvcc/values/value_log.cpp mvcc/values/victims.cpp mvcc/views/kept_views.cpp
   LIBRARIES kvstore_auth kvstore_platform raftkit::raftkit RaftkitDependency::leveldb)
 kvstore_layer(state_machine
   SOURCES state_machine/applier.cpp state_machine/auth_commands.cpp state_machine/changes.cpp state_machine/compare.cpp
           state_machine/features.cpp state_machine/kv_state_machine.cpp state_machine/lease_commands.cpp
-          state_machine/range_encoding.cpp state_machine/reads.cpp state_machine/request_error.cpp
+          state_machine/reads.cpp state_machine/request_error.cpp
           state_machine/result.cpp state_machine/snapshot_stream.cpp state_machine/space.cpp state_machine/transaction.cpp
           state_machine/validate.cpp
   LIBRARIES kvstore_mvcc kvstore_proto)
+kvstore_layer(responses
+  SOURCES responses/key_lists.cpp responses/key_space.cpp responses/kv_responses.cpp responses/piece_writer.cpp
+          responses/streamed_message.cpp
+  LIBRARIES kvstore_state_machine)
 add_subdirectory(backup)
 add_subdirectory(migration)
 kvstore_layer(grpc
@@ -61,13 +66,14 @@ kvstore_layer(lease
 kvstore_layer(watch
   SOURCES watch/catching_up.cpp watch/change_cursor.cpp watch/response_builder.cpp watch/dispatcher.cpp watch/outbox.cpp watch/history_batch.cpp watch/progress.cpp
           watch/publishing.cpp watch/receiving.cpp watch/registry.cpp watch/retaining.cpp watch/watcher_table.cpp watch/subscription.cpp
-  LIBRARIES kvstore_state_machine)
+          watch/large_revision.cpp
+  LIBRARIES kvstore_responses)
 kvstore_layer(server
-  SOURCES json/json.cpp json/json_reader.cpp json/json_scanner.cpp
+  SOURCES json/json.cpp json/json_printer.cpp json/json_reader.cpp json/json_scanner.cpp
           rpc/access.cpp rpc/alarms.cpp rpc/cluster_service.cpp rpc/health_service.cpp rpc/kv/kv_service.cpp rpc/propose.cpp
           rpc/readers.cpp rpc/reconfiguration.cpp rpc/required_leader.cpp rpc/member_progress.cpp rpc/quota_check.cpp rpc/status.cpp
-          rpc/refusal_log.cpp rpc/unary_call.cpp rpc/version.cpp rpc/watch_service.cpp
-          rpc/kv/range_stream.cpp rpc/kv/scan.cpp rpc/kv/write_room.cpp metrics/read_storms.cpp
+          rpc/refusal_log.cpp rpc/unary_call.cpp rpc/version.cpp rpc/kv/watch_service.cpp
+          rpc/kv/range_stream.cpp rpc/kv/scan.cpp rpc/kv/message_sender.cpp metrics/read_storms.cpp
           rpc/auth/access_guard.cpp rpc/auth/auth_changes.cpp rpc/auth/auth_service.cpp rpc/auth/guarded_stream.cpp
           rpc/auth/identify.cpp rpc/auth/login_queue.cpp rpc/auth/logins.cpp rpc/auth/password_worker.cpp
           rpc/leases/late_answers.cpp rpc/leases/lease_checkpointer.cpp rpc/leases/lease_expiry.cpp rpc/leases/lease_keeper.cpp

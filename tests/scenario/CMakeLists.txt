@@ -59,6 +59,7 @@ if(RAFTKIT_SANITIZE)  # sanitizers need memory of their own
 else()
   scenario(catch_up 300)
   scenario(memory_caps 600 --jobs 2)
+  scenario(mixed_clients 600)
   scenario(catch_up_long 1800 --mib 1024 SCRIPT catch_up)
   add_library(failing_reads MODULE failing_reads.cpp)  # a sanitizer wants to be loaded first
   scenario(repairs 300 --jobs 3 --library $<TARGET_FILE:failing_reads>)

@@ -10,6 +10,7 @@ import resource
 import socket
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
@@ -17,6 +18,7 @@ from harness.api_client import expect_equal
 from harness.bad_days import MIB, Member, exit_status, start, with_members
 from harness.cases import Skipped, expect, run
 from harness.http2_frames import END_HEADERS, GREETING, HEADERS, RST_STREAM, frame, grpc_headers
+from harness.http_calls import fetch
 from harness.members import Cluster, wait_until
 
 CAP_MIB = 128  # that of the witness's unit
@@ -70,7 +72,7 @@ LOADS = {
     "unfinished calls": (15, [unfinished(grpc_headers(b"/etcdserverpb.KV/Put"))]),
     "unfinished JSON over HTTP/2": (15, [unfinished(b"\x83\x86\x04\x0a/v3/kv/put\x01\x01a")]),
     "header fields in pieces": (10, [b"GET /version HTTP/1.1\r\nHost: x\r\na", *[b":\r\na" * 500] * 500]),
-    "unfinished HTTP/2 headers": (900, [GREETING + frame(HEADERS, 0, 1, grpc_headers(b"/") + b"\x00\x01a\x00" * 1900)]),
+    "unfinished HTTP/2 headers": (700, [GREETING + frame(HEADERS, 0, 1, grpc_headers(b"/") + b"\x00\x01a\x00" * 1900)]),
     "unfinished bodies": (100, [b"POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nContent-Length: 2000001\r\n\r\n", bytes(2000000)]),
     "waiting bodies": (150, [b'POST /v3/kv/range HTTP/1.1\r\nHost: x\r\nContent-Length: 1600010\r\n\r\n{"key":"', b"a" * 1600000, b'"}']),
     "unfinished WebSocket messages": (100, [b"GET /v3/watch HTTP/1.1\r\nHost: x\r\n" + UPGRADE + b"\r\n",
@@ -78,9 +80,25 @@ LOADS = {
 }
 
 
-def has_read_all(port: int) -> bool:
+def unread_bytes(port: int) -> int:
     rows = [line.split() for line in pathlib.Path("/proc/net/tcp").read_text(encoding="ascii").splitlines()]
-    return all(row[4].endswith(":00000000") for row in rows if row[1].endswith(f":{port:04X}") and row[3] == "01")
+    return sum(int(row[4].split(":")[1], 16) for row in rows if row[1].endswith(f":{port:04X}") and row[3] == "01")
+
+
+def send_what_fits(client: socket.socket, piece: bytes) -> None:
+    """A member stops reading a request that waits for memory."""
+    client.settimeout(0.05)
+    with contextlib.suppress(TimeoutError):
+        client.sendall(piece)
+        if UPGRADE in piece:
+            client.settimeout(30)
+            client.recv(1024)
+
+
+def has_stopped_reading(port: int) -> bool:
+    before = unread_bytes(port)
+    time.sleep(0.2)
+    return unread_bytes(port) == before
 
 
 def survives(cluster: Cluster, port: int, check=lambda: None) -> None:
@@ -90,10 +108,8 @@ def survives(cluster: Cluster, port: int, check=lambda: None) -> None:
                 with contextlib.suppress(ConnectionError):
                     client = connections.enter_context(socket.create_connection((cluster.host, port), 30))
                     for piece in pieces:
-                        client.sendall(piece)
-                        if UPGRADE in piece:
-                            client.recv(1024)
-            wait_until(f"the member has read the {name}", lambda: has_read_all(port))
+                        send_what_fits(client, piece)
+            wait_until(f"the member has read the {name}", lambda: has_stopped_reading(port))
             expect_equal(f"/livez beside {name}", Member(cluster).page("/livez")[0], 200)
             check()
 
@@ -156,10 +172,23 @@ def lists_and_deletions_of_more_than_the_memory(cluster: Cluster) -> None:
         for number in range(120):
             member.must("kv/put", key=b"/%d/%d/%d" % (number % 4, number % 16, number), value=bytes(MIB))
         expect_equal("the errors of ten lists of 30 MiB", set(pool.map(lambda part: ask("get", f"/{part % 4}/"), range(10))), {""})
-        expect(ask("get", "/"), "memory limit of 128 MiB")
-        expect_equal("a list of 30 MiB as JSON", member.post("kv/range", key=b"/0", range_end=b"/1")[0], 429)
-        expect(ask("del", "--prev-kv", "/"), "nothing was done")
-        expect_equal("the errors of smaller deletions", set(pool.map(lambda part: ask("del", "--prev-kv", f"/{part % 4}/{part}/"), range(16))), {""})
+        expect_equal("the errors of a list of all", ask("get", "/") + ask("get", "--order=DESCEND", "/"), "")
+        expect_equal("the keys of a list in JSON", len(member.values()), 120)
+        with member.watch(key=b"/", range_end=b"0", prev_kv=True) as lines:
+            expect_equal("the error of a deletion of all", ask("del", "--prev-kv", "/"), "")
+            expect_equal("the previous values in its events", next(lines).count(b"prev_kv"), 120)
+
+
+def clients_beyond_the_limit_wait(cluster: Cluster) -> None:
+    with capped(cluster), contextlib.ExitStack() as connections:
+        member = start(cluster, f"--listen-metrics-urls=http://{cluster.host}:{cluster.port + 2}")
+        clients = [connections.enter_context(socket.create_connection((cluster.host, cluster.port), 30)) for _ in range(800)]
+        clients[-1].sendall(b"GET /version HTTP/1.1\r\nHost: x\r\n\r\n")
+        member.wait_for_log("the memory for connections is used up")
+        expect_equal("a probe meanwhile", fetch(f"http://{cluster.host}:{cluster.port + 2}/livez")[0], 200)
+        for client in clients[:100]:
+            client.close()
+        expect(clients[-1].recv(1024).decode(), "200 OK")
 
 
 def too_few_tasks(cluster: Cluster) -> None:
@@ -180,7 +209,7 @@ def too_few_tasks(cluster: Cluster) -> None:
 CASES = [
     *with_members(2)(strangers_without_a_quorum, clients_without_a_quorum),
     *with_members(1)(users_are_served_beside_strangers_on_every_port, range_stream_of_more_than_the_memory,
-                     lists_and_deletions_of_more_than_the_memory, too_few_tasks),
+                     lists_and_deletions_of_more_than_the_memory, clients_beyond_the_limit_wait, too_few_tasks),
     witness,
 ]
 

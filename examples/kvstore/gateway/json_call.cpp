@@ -1,24 +1,30 @@
 #include "gateway/json_call.hpp"
 
 #include <algorithm>
-#include <new>
 
 #include <boost/asio/post.hpp>
 
-#include "json/json.hpp"
-#include "rpc/status.hpp"
-
 namespace kvstore {
+
+using raftkit::Bytes;
+
+namespace {
+
+/// The encoded bytes that are converted at a time. The thread also runs the node.
+constexpr std::size_t kSliceBytes = std::size_t{32} << 10;
+constexpr std::size_t kSmallSliceBytes = Readers::kSmallBytes;
+
+}  // namespace
 
 JsonCall::JsonCall(Executor executor,
                    Caller caller,
                    const google::protobuf::Descriptor& response,
-                   Work work,
+                   Readers& readers,
                    std::unique_ptr<JsonOutput> output)
     : Call(std::move(executor), std::make_shared<const ClientInfo>(std::move(caller.client))),
       metadata_(std::move(caller.metadata)),
       response_(response),
-      work_(work),
+      readers_(readers),
       output_(std::move(output)) {}
 
 std::string_view JsonCall::metadata(std::string_view name) const {
@@ -28,18 +34,28 @@ std::string_view JsonCall::metadata(std::string_view name) const {
 }
 
 void JsonCall::send(const google::protobuf::MessageLite& message) {
-  add({message.SerializeAsString(), {}, nullptr});
+  const Bytes bytes = Bytes::copy_of(message.SerializeAsString());
+  add({bytes, bytes.size()});
 }
 
 void JsonCall::send(std::string_view message, std::shared_ptr<const void> owner) {
-  add({{}, message, std::move(owner)});
+  add({Bytes::aliasing(owner, std::as_bytes(std::span(message))), message.size()});
 }
 
-void JsonCall::add(Encoded message) {
+void JsonCall::begin_message(std::size_t bytes) {
+  next_message_bytes_ = bytes;
+  if (is_unary_) observed_.begin_response();
+}
+
+void JsonCall::send_piece(const Bytes& piece) {
+  add({piece, std::exchange(next_message_bytes_, std::nullopt)});
+}
+
+void JsonCall::add(Encoded piece) {
   if (is_finished_ || output_ == nullptr) return;
-  waiting_bytes_ += message.bytes().size();
-  observed_.sent(message.bytes().size());
-  queue_.push_back(std::move(message));
+  waiting_bytes_ += piece.bytes.size();
+  if (piece.message_bytes) observed_.sent(*piece.message_bytes);
+  queue_.push_back(std::move(piece));
   go_on();
 }
 
@@ -50,65 +66,76 @@ void JsonCall::finish(Status status) {
   go_on();
 }
 
+void JsonCall::abort() {
+  if (const auto reply = output_ == nullptr ? nullptr : output_->reply()) reply->abort();
+  queue_.clear();
+  printer_.reset();
+  is_finished_ = true;
+  output_.reset();
+  observed_.end(StatusCode::cancelled);
+  // The caller may be the method, which must not be told from within its own call.
+  boost::asio::post(executor(), [self = shared_json_call()] { self->set_over(); });
+}
+
 std::size_t JsonCall::waiting_bytes() const {
-  return waiting_bytes_ + (output_ == nullptr ? 0 : output_->waiting_bytes());
+  const auto reply = output_ == nullptr ? nullptr : output_->reply();
+  return waiting_bytes_ + (reply == nullptr ? 0 : reply->waiting_bytes());
 }
 
 void JsonCall::close() {
-  set_over();
   observed_.end(StatusCode::cancelled);
   is_finished_ = true;
   queue_.clear();
   output_.reset();
+  set_over();
 }
 
 void JsonCall::go_on() {
-  while (!is_converting_ && !queue_.empty()) {
-    Encoded next = std::move(queue_.front());
-    queue_.pop_front();
-    if (next.bytes().size() > kSmall) return convert_elsewhere(std::move(next));
-    waiting_bytes_ -= next.bytes().size();
-    take(convert(next.bytes()));
+  const auto reply = output_ == nullptr ? nullptr : output_->reply();
+  if (reply == nullptr) return;
+  if (reply->is_gone()) return abort();
+  while (!queue_.empty() && reply->waiting_bytes() < kSliceBytes) {
+    const std::size_t wanted = std::min(waiting_bytes_, kSliceBytes);
+    const bool is_free = wanted + reply->waiting_bytes() <= kSmallSliceBytes;
+    auto held = is_free ? nullptr : readers_.room_for_piece(2 * wanted, reply->waiting_bytes());
+    // Without memory to spare, the call has only one small slice at a time.
+    if (!is_free && held == nullptr && reply->waiting_bytes() > 0) break;
+    const std::size_t bytes = held == nullptr ? kSmallSliceBytes : wanted;
+    text_.held = std::move(held);
+    if (!convert(bytes)) return abort();
   }
-  if (is_converting_ || !is_finished_ || output_ == nullptr) return;
-  std::exchange(output_, nullptr)->end(status_);
-}
-
-JsonCall::Converted JsonCall::convert(std::string_view message) const {
-  try {
-    auto text = json::from_message(message, response_);
-    if (!text) return {{}, {StatusCode::internal, text.error().message()}};
-    JsonText made{*std::move(text), nullptr};
-    if (drop_ && made.text.size() > kSmall)
-      made.held = work_.readers.hold(client(), made.text.size(), drop_);
-    return {std::move(made), {}};
-  } catch (const std::bad_alloc&) {
-    return {{}, to_status(RequestError::response_too_large)};
+  if (is_finished_ && queue_.empty()) {
+    // HTTP has no way to report an error in the middle of a body.
+    if (!text_.is_first) return abort();
+    return std::exchange(output_, nullptr)->end(status_);
   }
-}
-
-void JsonCall::convert_elsewhere(Encoded message) {
-  is_converting_ = true;
-  auto self = std::static_pointer_cast<JsonCall>(shared_from_this());
-  boost::asio::post(work_.workers, [self, message = std::move(message)]() mutable {
-    const std::size_t size = message.bytes().size();
-    auto converted = self->convert(message.bytes());
-    std::exchange(message, {});  // else it is held twice until the client has taken everything
-    boost::asio::post(self->executor(), [self, size, converted = std::move(converted)]() mutable {
-      self->is_converting_ = false;
-      self->waiting_bytes_ -= size;
-      self->take(std::move(converted));
-      self->go_on();
-    });
+  if (reply->waiting_bytes() == 0) return;
+  reply->when_writable([self = shared_json_call()] {
+    self->go_on();
+    if (self->waiting_bytes() <= kLowWaterBytes) self->set_writable();
   });
 }
 
-void JsonCall::take(Converted converted) {
-  if (output_ == nullptr) return;
-  if (converted.failure.is_ok()) return output_->write(std::move(converted.message));
-  queue_.clear();
-  is_finished_ = true;
-  status_ = std::move(converted.failure);
+bool JsonCall::convert(std::size_t most_bytes) {
+  do {
+    Encoded& next = queue_.front();
+    if (const auto bytes = std::exchange(next.message_bytes, std::nullopt)) {
+      printer_.emplace(response_, *bytes, text_.text);
+      is_small_ = *bytes <= Readers::kSmallBytes;
+    }
+    const std::string_view slice = next.bytes.view().substr(0, most_bytes);
+    if (!printer_ || !printer_->add(slice, text_.text)) return false;
+    most_bytes -= slice.size();
+    waiting_bytes_ -= slice.size();
+    next.bytes = next.bytes.slice(slice.size(), next.bytes.size());
+    if (next.bytes.empty()) queue_.pop_front();
+  } while (!printer_->is_done() && !queue_.empty() && most_bytes > 0);
+  const bool is_last = text_.is_last = printer_->is_done();
+  // A small message is written whole, so that a response can state its length.
+  if (is_small_ && !is_last) return true;
+  if (is_last) printer_.reset();
+  output_->write(std::exchange(text_, {.is_first = is_last}));
+  return true;
 }
 
 }  // namespace kvstore

@@ -2,9 +2,9 @@
 #pragma once
 
 #include <cstddef>
-#include <deque>
-#include <functional>
+#include <list>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>  // Boost 1.74 needs it before Asio on g++ 12
@@ -15,6 +15,8 @@
 
 #include "grpc/call.hpp"
 #include "grpc/call_observer.hpp"
+#include "http/reply.hpp"
+#include "json/json_printer.hpp"
 #include "rpc/readers.hpp"
 
 namespace kvstore {
@@ -22,10 +24,12 @@ namespace kvstore {
 /// The metadata of a call, as pairs of a lower-case name and a value.
 using Metadata = std::vector<std::pair<std::string, std::string>>;
 
-/// A message in JSON.
+/// A message in JSON, or a part of one.
 struct JsonText {
-  std::string text;
-  std::shared_ptr<const void> held;  ///< Must live as long as `text`.
+  std::string text = {};
+  std::shared_ptr<const void> held = nullptr;  ///< Must live as long as `text`.
+  bool is_first = true;
+  bool is_last = false;
 };
 
 /// The destination of a JsonCall's responses. Owner: the call's thread.
@@ -41,49 +45,44 @@ class JsonOutput {
   virtual void write(JsonText message) = 0;
   /// Called once, after the last write().
   virtual void end(const Status& status) = 0;
-  /// The number of bytes that the client has not read yet.
-  [[nodiscard]] virtual std::size_t waiting_bytes() const = 0;
-  /// Returns a function for Readers::hold() that drops the unread output. It may be called on any
-  /// thread, also after end(). A stream returns an empty function, because it limits its own output
-  /// and Readers does not count it.
-  [[nodiscard]] virtual std::function<void()> dropper() const { return {}; }
+  /// Returns null if the reply has been destroyed.
+  [[nodiscard]] virtual std::shared_ptr<HttpReply> reply() const = 0;
 };
 
-/// Converts responses to JSON: small ones inline, large ones on `workers`.
-///
-/// The workers are separate from the reader threads. Reads wait while unread responses use too much
-/// memory, so the work that frees this memory must not queue behind them.
+/// Converts responses to JSON slice by slice, as the client reads them. Until then it shares the
+/// encoded bytes with all other receivers.
 class JsonCall final : public Call {
  public:
-  struct Work {
-    boost::asio::io_context& workers;
-    Readers& readers;  ///< Counts the memory of unread responses.
-  };
   struct Caller {
     ClientInfo client;
     Metadata metadata;
   };
 
-  /// Larger messages are converted on the workers.
-  static constexpr std::size_t kSmall = std::size_t{16} << 10;
+  /// A call with no more than this to send is asked for more.
+  static constexpr std::size_t kLowWaterBytes = std::size_t{16} << 10;
 
-  /// `response` is the message type of the responses. `work` must outlive the call.
+  /// `response` is the message type of the responses. `readers` counts the memory of the text, and
+  /// must outlive the call.
   JsonCall(Executor executor,
            Caller caller,
            const google::protobuf::Descriptor& response,
-           Work work,
+           Readers& readers,
            std::unique_ptr<JsonOutput> output);
 
   [[nodiscard]] std::string_view metadata(std::string_view name) const override;
   void send(const google::protobuf::MessageLite& message) override;
   void send(std::string_view message, std::shared_ptr<const void> owner) override;
-  /// The pieces, the joined and the parsed message, and the text while it grows.
-  [[nodiscard]] std::size_t copies_of_a_message() const override { return 6; }
+  void begin_message(std::size_t bytes) override;
+  void send_piece(const raftkit::Bytes& piece) override;
+  void abort() override;
   void finish(Status status) override;
   [[nodiscard]] std::size_t waiting_bytes() const override;
 
   /// Starts reporting the call to `observer`, which may be null.
-  void observe(CallObserver* observer) { observed_.start(observer); }
+  void observe(CallObserver* observer, bool is_unary) {
+    observed_.start(observer);
+    is_unary_ = is_unary;
+  }
   /// Must be called for each message that the method receives.
   void count_received(std::size_t bytes) { observed_.received(bytes); }
 
@@ -93,35 +92,31 @@ class JsonCall final : public Call {
 
  private:
   struct Encoded {
-    std::string own;
-    std::string_view shared;
-    std::shared_ptr<const void> owner;
-
-    [[nodiscard]] std::string_view bytes() const { return owner ? shared : own; }
+    raftkit::Bytes bytes;
+    std::optional<std::size_t> message_bytes;  ///< Set if a message begins with these bytes.
   };
 
-  struct Converted {
-    JsonText message;
-    Status failure;
-  };
-
-  void add(Encoded message);
+  [[nodiscard]] std::shared_ptr<JsonCall> shared_json_call() {
+    return std::static_pointer_cast<JsonCall>(shared_from_this());
+  }
+  void add(Encoded piece);
   void go_on();
-  /// Threads: any.
-  [[nodiscard]] Converted convert(std::string_view message) const;
-  void convert_elsewhere(Encoded message);
-  void take(Converted converted);
+  /// Converts up to `most_bytes` of one message. Returns false if it is malformed.
+  [[nodiscard]] bool convert(std::size_t most_bytes);
 
   const Metadata metadata_;
   const google::protobuf::Descriptor& response_;
-  const Work work_;
+  Readers& readers_;
   std::unique_ptr<JsonOutput> output_;  // Null after its end() was called.
-  const std::function<void()> drop_ = output_->dropper();
   ObservedCall observed_;
-  std::deque<Encoded> queue_;
-  std::size_t waiting_bytes_ = 0;  // Counts the queue and the message being converted.
+  std::optional<std::size_t> next_message_bytes_;
+  std::list<Encoded> queue_;
+  std::size_t waiting_bytes_ = 0;  // in the queue
+  std::optional<json::Printer> printer_;
+  JsonText text_;  // that is not written yet
+  bool is_unary_ = false;
+  bool is_small_ = false;
   Status status_;
-  bool is_converting_ = false;
   bool is_finished_ = false;
 };
 

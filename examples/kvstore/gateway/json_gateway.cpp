@@ -20,6 +20,8 @@ namespace {
 
 /// The prefix of the HTTP headers that are passed to the methods as metadata.
 constexpr std::string_view kMetadataPrefix = "grpc-metadata-";
+/// Longer requests are parsed on the workers.
+constexpr std::size_t kSmallRequestBytes = std::size_t{16} << 10;
 /// How long a server that shuts down waits for clients to read the last lines of their streams.
 constexpr std::chrono::milliseconds kLastLineGrace{100};
 constexpr std::chrono::milliseconds kReplyPollInterval{5};
@@ -46,23 +48,36 @@ Metadata metadata_of(const http::fields& fields) {
   return metadata;
 }
 
-/// Writes a single response with a Content-Length.
+/// Writes a single response, with a Content-Length if it comes in one part.
 class SingleJsonOutput final : public JsonOutput {
  public:
   explicit SingleJsonOutput(std::shared_ptr<HttpReply> reply) : reply_(std::move(reply)) {}
 
-  void write(JsonText message) override { message_ = std::move(message); }
+  void write(JsonText part) override {
+    if (part.is_first && part.is_last) {
+      whole_ = std::move(part);
+      return;
+    }
+    if (part.is_first) {
+      reply_->release_request(HttpReply::Request::freed);
+      reply_->begin(kJsonType);
+    }
+    has_begun_ = true;
+    part.is_last ? reply_->write(std::move(part.text), std::move(part.held))
+                 : reply_->write_part(std::move(part.text), std::move(part.held));
+  }
   void end(const Status& status) override {
+    if (has_begun_) return reply_->end();
     if (!status.is_ok()) return reply_->answer(json_error(status));
     reply_->answer(
-        {http::status::ok, kJsonType, std::move(message_.text), {}, std::move(message_.held)});
+        {http::status::ok, kJsonType, std::move(whole_.text), {}, std::move(whole_.held)});
   }
-  [[nodiscard]] std::size_t waiting_bytes() const override { return message_.text.size(); }
-  [[nodiscard]] std::function<void()> dropper() const override { return reply_->closer(); }
+  [[nodiscard]] std::shared_ptr<HttpReply> reply() const override { return reply_; }
 
  private:
   std::shared_ptr<HttpReply> reply_;
-  JsonText message_;
+  JsonText whole_;
+  bool has_begun_ = false;
 };
 
 /// Writes each response on its own line. The reply owns the stream, which owns this object.
@@ -74,7 +89,9 @@ class JsonLinesOutput final : public JsonOutput {
     const auto reply = reply_.lock();
     if (reply == nullptr) return;
     begin(*reply);
-    message.text.insert(0, R"({"result":)");
+    if (message.is_first) message.text.insert(0, R"({"result":)");
+    if (!message.is_last)
+      return reply->write_part(std::move(message.text), std::move(message.held));
     message.text += "}\n";
     reply->write(std::move(message.text), std::move(message.held));
   }
@@ -90,10 +107,7 @@ class JsonLinesOutput final : public JsonOutput {
     if (!status.is_ok()) reply->write(json_error_line(status), nullptr);
     reply->end();
   }
-  [[nodiscard]] std::size_t waiting_bytes() const override {
-    const auto reply = reply_.lock();
-    return reply == nullptr ? 0 : reply->waiting_bytes();
-  }
+  [[nodiscard]] std::shared_ptr<HttpReply> reply() const override { return reply_.lock(); }
 
  private:
   void begin(HttpReply& reply) {
@@ -221,7 +235,7 @@ void JsonGateway::parse(const Target& target,
                         std::string text,
                         std::function<void(Messages)> then) {
   // With size() here, g++ 12 warns that the move below overruns the buffer of a short string.
-  if (text.capacity() <= JsonCall::kSmall) return then(messages_in(text, *target.descriptor));
+  if (text.capacity() <= kSmallRequestBytes) return then(messages_in(text, *target.descriptor));
   boost::asio::post(
       workers_, [this, target, text = std::move(text), then = std::move(then)]() mutable {
         boost::asio::post(
@@ -254,14 +268,14 @@ void JsonGateway::start(const Target& target,
     if (target.method->waits && make_stream(call, *reply) == nullptr) return;
     call->count_received(messages.at(0).size());
     target.method->answer(std::move(call), messages.at(0));
-    if (target.method->waits) reply->release_request();
+    if (target.method->waits) reply->release_request(HttpReply::Request::kept);
     return;
   }
   const auto stream = make_stream(call, *reply);
   if (stream == nullptr) return;
   stream->open(*target.method);
   stream->deliver(std::move(messages), [weak = std::weak_ptr(reply)](JsonStream& served) {
-    if (const auto open = weak.lock()) open->release_request();
+    if (const auto open = weak.lock()) open->release_request(HttpReply::Request::freed);
     served.end_requests();
   });
 }
@@ -275,12 +289,9 @@ std::shared_ptr<JsonCall> JsonGateway::make_call(const Target& target,
   } else {
     output = std::make_unique<JsonLinesOutput>(reply);
   }
-  auto call = std::make_shared<JsonCall>(executor_,
-                                         caller,
-                                         *target.descriptor->output_type(),
-                                         JsonCall::Work{workers_, readers_},
-                                         std::move(output));
-  call->observe(target.method->observer.get());
+  auto call = std::make_shared<JsonCall>(
+      executor_, caller, *target.descriptor->output_type(), readers_, std::move(output));
+  call->observe(target.method->observer.get(), target.method->answer != nullptr);
   return call;
 }
 

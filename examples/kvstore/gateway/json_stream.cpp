@@ -8,8 +8,6 @@ namespace kvstore {
 
 namespace {
 
-/// A stream with no more than this to send is asked for more.
-constexpr std::size_t kJsonLowWaterBytes = std::size_t{16} << 10;
 /// The thread also runs the node, so a long body must not block it.
 constexpr std::size_t kMessagesPerTurn = 256;
 
@@ -57,7 +55,7 @@ void JsonStream::deliver_some() {
 
 void JsonStream::on_writable() {
   deliver_some();
-  if (is_open() && call_->waiting_bytes() <= kJsonLowWaterBytes) handler_->on_writable();
+  if (is_open() && call_->waiting_bytes() <= JsonCall::kLowWaterBytes) handler_->on_writable();
 }
 
 void JsonStream::abandon() {

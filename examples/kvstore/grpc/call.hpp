@@ -8,10 +8,11 @@
 #include <string>
 #include <string_view>
 #include <utility>  // Boost 1.74 needs it before Asio on g++ 12
-#include <vector>
 
 #include <boost/asio/io_context.hpp>
 #include <google/protobuf/message_lite.h>
+
+#include "raftkit/bytes.hpp"
 
 #include "auth/caller.hpp"
 #include "grpc/status.hpp"
@@ -32,7 +33,6 @@ struct ClientInfo {
 class Call : public std::enable_shared_from_this<Call> {
  public:
   using Executor = boost::asio::io_context::executor_type;
-  using Pieces = std::vector<std::string>;  ///< Together they are one encoded message.
 
   Call(Executor executor, std::string client)
       : Call(std::move(executor),
@@ -76,27 +76,34 @@ class Call : public std::enable_shared_from_this<Call> {
   virtual void send(const google::protobuf::MessageLite& message) = 0;
   /// Sends an encoded message without copying it. `owner` keeps it alive until it has been sent.
   virtual void send(std::string_view message, std::shared_ptr<const void> owner) = 0;
-  /// Does the same for a message in several pieces. This default joins them.
-  virtual void send_pieces(const std::vector<std::string_view>& pieces,
-                           std::shared_ptr<const void> owner) {
-    if (pieces.size() == 1) return send(pieces.front(), std::move(owner));
-    const auto joined =
-        std::make_shared<std::pair<std::shared_ptr<const void>, std::string>>(std::move(owner), "");
-    for (const std::string_view piece : pieces)
-      joined->second += piece;
-    send(joined->second, joined);
+  /// Begins a message of `bytes`, which follow by send_piece(). If the call finishes before the
+  /// last piece, the client discards the message. By default the pieces are joined for send(). A
+  /// unary method must have freed its request by now.
+  virtual void begin_message(std::size_t bytes) {
+    joined_ = std::make_shared<std::pair<std::string, std::size_t>>("", bytes);
   }
-  /// How many times the size of a message the transport needs in memory to send it. Threads: any.
-  [[nodiscard]] virtual std::size_t copies_of_a_message() const { return 1; }
+  virtual void send_piece(const raftkit::Bytes& piece) {
+    joined_->first += piece.view();
+    if (joined_->first.size() < joined_->second) return;
+    const auto joined = std::move(joined_);
+    send(joined->first, joined);
+  }
   virtual void finish(Status status) = 0;
   /// Aborts the call, also after finish(), and frees its unread output.
   virtual void abort() {}
   /// The number of bytes that the client has not read yet.
   [[nodiscard]] virtual std::size_t waiting_bytes() const = 0;
+  /// Calls `then` once, when the client has read nearly all output or is over. Some output must be
+  /// waiting.
+  void when_writable(std::function<void()> then) { on_writable_ = std::move(then); }
 
  protected:
+  void set_writable() {
+    if (const auto then = std::exchange(on_writable_, nullptr)) then();
+  }
   void set_over() {
     is_over_ = true;
+    set_writable();
     if (const auto then = std::exchange(then_, nullptr)) then();
   }
 
@@ -108,6 +115,8 @@ class Call : public std::enable_shared_from_this<Call> {
   std::string_view path_;
   std::atomic<bool> is_over_ = false;
   std::function<void()> then_;
+  std::function<void()> on_writable_;
+  std::shared_ptr<std::pair<std::string, std::size_t>> joined_;  // with its final size
 };
 
 }  // namespace kvstore

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <optional>
 #include <utility>
 
 #include "grpc/status.hpp"
@@ -42,10 +43,12 @@ class ObservedCall {
   void sent(std::size_t bytes) {
     if (observer_ != nullptr) observer_->on_sent(bytes);
   }
+  /// The time that the client takes to read a response is not part of the call's duration.
+  void begin_response() { answered_ = Clock::now(); }
   /// Reports the end of the call. Only the first end() has an effect.
   void end(StatusCode code) {
     if (auto* observer = std::exchange(observer_, nullptr))
-      observer->on_end(code, Clock::now() - begin_);
+      observer->on_end(code, (answered_ ? *answered_ : Clock::now()) - begin_);
   }
 
  private:
@@ -53,6 +56,7 @@ class ObservedCall {
 
   CallObserver* observer_ = nullptr;
   Clock::time_point begin_;
+  std::optional<Clock::time_point> answered_;
 };
 
 }  // namespace kvstore

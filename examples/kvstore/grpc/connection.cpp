@@ -21,7 +21,7 @@ constexpr std::chrono::milliseconds kDrainGrace{100};
 constexpr std::chrono::nanoseconds kPlainPingTimeout = std::chrono::minutes(1);
 // A write that took so long has waited for the client to empty the socket's buffer.
 constexpr std::chrono::milliseconds kBlockedWrite{100};
-constexpr std::size_t kLargeReadBytes = std::size_t{64} << 10;
+constexpr std::size_t kLargeBufferBytes = std::size_t{64} << 10;
 // A batch of output can exceed this by one frame of 16 KiB, and must still be smaller than 64 KiB.
 // Asio, TLS and the kernel each split a write at about that size, and the few bytes that are left
 // over would cost a system call and a packet of their own.
@@ -40,6 +40,7 @@ Connection::Connection(raftkit::Stream stream,
       executor_(std::move(executor)),
       rules_(methods.connection_rules()),
       now_(options.now),
+      buffers_(methods.request_memory()->buffers),
       in_(kSmallBuffer),
       last_read_(now_()) {
   session_.emplace(
@@ -68,7 +69,6 @@ void Connection::close() {
 void Connection::tick() {
   const auto now = now_();
   if (ending_since_ && now - std::max(*ending_since_, last_read_) >= kLinger) return close();
-  if (!is_writing_ && out_.capacity() > kSmallBuffer) out_ = std::vector<std::uint8_t>();
   if (session_) session_->tick();
   if (session_) keep_alive(now);
   if (draining_since_) go_on_draining(now);
@@ -124,10 +124,13 @@ void Connection::on_read(error_code failed, std::size_t count) {
   const bool is_http2 = session_->receive({in_.data(), count});
   is_flushing_soon_ = false;
   if (!is_http2) return close();
-  if (count == in_.size()) {
-    in_.resize(kLargeReadBytes);
-  } else if (in_.size() > kSmallBuffer && count < kSmallBuffer) {
+  if (count == kSmallBuffer && large_in_ == nullptr) {
+    // An idle connection may keep this buffer for long, so it leaves half of the pool to writes.
+    large_in_ = buffers_->try_take(kLargeBufferBytes, buffers_->limit_bytes() / 2);
+    if (large_in_ != nullptr) in_.resize(kLargeBufferBytes);
+  } else if (large_in_ != nullptr && count < kSmallBuffer) {
     in_ = std::vector<std::uint8_t>(kSmallBuffer);
+    large_in_.reset();
   }
   flush();
   if (session_ || ending_since_) read();
@@ -147,8 +150,17 @@ void Connection::flush() {
   if (is_writing_ || !session_) return;
   if (draining_since_ && session_->owes_answers()) has_answered_while_draining_ = true;
   out_.clear();
-  session_->produce(out_, kBatchBytes);
+  session_->produce(out_, large_out_ == nullptr ? kSmallBuffer : kBatchBytes);
+  if (large_out_ == nullptr && out_.size() >= kSmallBuffer) {
+    large_out_ = buffers_->try_take(kLargeBufferBytes);
+    if (large_out_ != nullptr) {
+      out_.reserve(kLargeBufferBytes);
+      session_->produce(out_, kBatchBytes);
+    }
+  }
   if (out_.empty()) {
+    if (out_.capacity() > kSmallBuffer) out_ = std::vector<std::uint8_t>();
+    large_out_.reset();
     if (session_->is_over()) end();
     return;
   }

@@ -34,8 +34,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   /// responses, whether or not the client reacts.
   void drain(const Status& why);
   void close();
-  /// Must be called at least once a second. Pings an idle client, closes the connection if the
-  /// client is gone, and frees a large buffer.
+  /// Must be called at least once a second. Pings an idle client, and closes the connection if the
+  /// client is gone.
   void tick();
 
  private:
@@ -56,6 +56,9 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   /// ping_interval plus ping_timeout.
   const ConnectionRules& rules_;
   std::function<Clock::time_point()> now_;
+  const std::shared_ptr<platform::MemoryPool> buffers_;
+  platform::Reservation large_in_;   // for in_, while it is large
+  platform::Reservation large_out_;  // for out_, likewise
   std::vector<std::uint8_t> in_;
   std::vector<std::uint8_t> out_;
   /// Only a read proves that the client is alive: the kernel of a frozen client still accepts

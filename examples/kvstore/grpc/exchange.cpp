@@ -44,7 +44,10 @@ Exchange::Exchange(ConnectionState& connection, std::int32_t id, const RequestHe
 }
 
 void Exchange::close() {
+  auto memory = std::move(memory_);
+  if (memory != nullptr) memory->on_contention(nullptr);
   release_reservation();
+  memory_ = std::move(memory);
   connection_->unreserved_bytes -= unreserved_bytes_;
   connection_->parked.erase(id_);
   connection_->yielded.erase(id_);
@@ -83,7 +86,22 @@ bool Exchange::yield() {
 bool Exchange::reserve(std::size_t bytes) {
   if (bytes <= kStreamWindowBytes) return true;
   is_in_budget_ = true;
-  return connection_->budget.reserve(id_, bytes);
+  if (!connection_->budget.reserve(id_, bytes)) return false;
+  if (auto memory = connection_->budget.take_memory(id_)) {
+    memory_ = std::move(memory);
+    moved_bytes_ = 0;
+    memory_->on_contention([this] { drop_if_stalled(); });
+  }
+  return true;
+}
+
+/// Other requests wait for the memory of this one.
+void Exchange::drop_if_stalled() {
+  const bool awaits_client =
+      !has_request_ended_ || out_.size() > 0 || connection_->parked.contains(id_);
+  if (std::exchange(moved_bytes_, 0) >= kLeastProgressBytes || !awaits_client) return;
+  release_reservation();
+  reset();
 }
 
 bool Exchange::open_window(std::size_t stored_bytes, std::size_t message_bytes) {
@@ -115,6 +133,7 @@ bool Exchange::count_unreserved(std::size_t bytes) {
 
 void Exchange::release_reservation() {
   if (!std::exchange(is_in_budget_, false)) return;
+  memory_.reset();
   connection_->budget.release(id_);
   connection_->on_output();  // the session admits the next request then
 }
@@ -162,6 +181,7 @@ ssize_t Exchange::fill(std::span<std::uint8_t> frame, std::uint32_t& flags) {
   const std::size_t before = out_.size();
   const std::size_t count = out_.take(frame);
   count_unread(before);
+  moved_bytes_ += count;
   if (!has_output_ended_ && count > 0 && out_.size() <= kLowWaterBytes)
     connection_->writable.push_back(id_);
   if (out_.size() > 0) return static_cast<ssize_t>(count);

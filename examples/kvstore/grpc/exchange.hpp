@@ -23,7 +23,7 @@ namespace kvstore::http2 {
 using Clock = std::chrono::steady_clock;
 
 /// HTTP/2's initial window. A client may send this much of each request without a reservation.
-inline constexpr std::size_t kStreamWindowBytes = 65'535;
+inline constexpr std::size_t kStreamWindowBytes = kUnaskedBytes;
 /// The memory budget for the larger requests of one connection, from their arrival to their
 /// response.
 inline constexpr std::size_t kRequestBudgetBytes = std::size_t{32} << 20;
@@ -34,11 +34,18 @@ struct ConnectionState {
   Call::Executor executor;
   std::shared_ptr<const ClientInfo> client;
   std::function<void()> on_output;  ///< Called when a stream has something to send.
+  std::function<void()> on_memory;  ///< Called when the budget may admit a request.
 
   nghttp2_session* session = nullptr;
-  /// One client should wait here before the member's limit refuses its requests.
+  MemoryTurn turn{methods.request_memory()->large, executor};
+  /// One connection may take only half of the member's memory for large requests.
   RequestBudget budget{
-      std::min(kRequestBudgetBytes, methods.request_memory()->of_known.limit_bytes / 2)};
+      std::min(kRequestBudgetBytes, methods.request_memory()->large->limit_bytes() / 2),
+      [this](std::size_t bytes) -> std::optional<platform::Reservation> {
+        if (!account->is_known) return nullptr;
+        auto memory = turn.take(bytes, on_memory);
+        return memory == nullptr ? std::nullopt : std::optional(std::move(memory));
+      }};
   /// Header fields, and request bytes within the streams' initial windows.
   std::size_t unreserved_bytes = 0;
   /// Response bytes that the client has not read. Waiting calls limit their own output instead.
@@ -53,7 +60,7 @@ struct ConnectionState {
   std::set<std::int32_t> yielded = {};
   /// Streams that have sent nearly all of their output.
   std::vector<std::int32_t> writable = {};
-  std::shared_ptr<MemoryAccount> account = MemoryAccount::open(methods.request_memory());
+  std::shared_ptr<MemoryAccount> account = MemoryAccount::of_connection(methods.request_memory());
 };
 
 /// The result refers to both strings. nghttp2 copies them when the field is submitted.
@@ -73,6 +80,7 @@ class Exchange {
   /// Stores a piece of the request for advance().
   virtual void receive(std::string_view bytes) = 0;
   void receive_end() { has_request_ended_ = true; }
+  void count_received(std::size_t bytes) { moved_bytes_ += bytes; }
   /// Serves what can be served now, and opens the window as far as the budget allows.
   virtual void advance() = 0;
   /// Called when the client has read nearly all output.
@@ -114,10 +122,19 @@ class Exchange {
   /// Returns whether the connection's budget has `bytes` for this stream. If not, advance() is
   /// called when it has.
   [[nodiscard]] bool reserve(std::size_t bytes);
-  /// Counts the head and `body_bytes` against the limit of the member. Returns false if the request
-  /// must be refused.
-  [[nodiscard]] bool hold(std::size_t body_bytes) { return held_.resize(head_bytes_ + body_bytes); }
-  [[nodiscard]] Status lack_of_memory() const { return held_.refusal(); }
+  /// Counts the head, and `body_bytes` unless the member has reserved them. Returns false if the
+  /// request must be refused.
+  [[nodiscard]] bool hold(std::size_t body_bytes) {
+    return held_.resize(head_bytes_ + (memory_ == nullptr ? body_bytes : 0));
+  }
+  /// See HeldMemory::refuse().
+  Status refuse_for_memory() const {
+    return held_.refuse();
+  }  // NOLINT(modernize-use-nodiscard): the same
+  /// Gives back what the member has reserved beyond the complete request of `bytes`.
+  void shrink_reservation(std::size_t bytes) {
+    if (memory_ != nullptr) memory_->resize(bytes);
+  }
   /// Whether the budget covers all of the message that was passed to open_window().
   [[nodiscard]] bool has_reservation() const {
     return is_in_budget_ && connection_->budget.has_reservation(id_);
@@ -144,6 +161,7 @@ class Exchange {
  private:
   virtual void on_close() = 0;
 
+  void drop_if_stalled();
   void wake();
   [[nodiscard]] ssize_t fill(std::span<std::uint8_t> frame, std::uint32_t& flags);
   void submit_trailers();
@@ -154,6 +172,8 @@ class Exchange {
   std::int32_t id_;
   std::size_t head_bytes_;
   HeldMemory held_;
+  platform::Reservation memory_;      // It outlives the stream if the method still has the request.
+  std::size_t moved_bytes_ = 0;       // in both directions, since the last drop_if_stalled()
   std::size_t unreserved_bytes_ = 0;  // This stream's part of the connection's total.
   SendQueue out_;
   std::vector<Field> trailers_;

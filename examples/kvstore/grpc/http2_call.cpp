@@ -100,12 +100,20 @@ void Http2Call::receive(std::string_view bytes) {
 }
 
 void Http2Call::advance() {
-  if (!is_delivered_ && !hold(in_.size())) finish(lack_of_memory());
-  const bool may_inflate =
-      !is_finished_ && (method_->open || reserve(in_.next_inflated_size(kStreamWindowBytes)));
-  if (is_started_ && may_inflate && !is_delivered_) handler_ != nullptr ? deliver() : answer();
+  if (!is_finished_ && !is_delivered_ && in_.failure().is_ok()) {
+    const std::size_t inflated = method_->open ? 0 : in_.next_inflated_size(kStreamWindowBytes);
+    const bool is_admitted = reserve(std::max(in_.next_size(), inflated));
+    if (!hold(in_.size())) {
+      finish(refuse_for_memory());
+    } else if (is_started_ && is_admitted) {
+      handler_ != nullptr ? deliver() : answer();
+    }
+  }
   if (!in_.failure().is_ok()) finish(in_.failure());
-  if (is_finished_) in_.clear();
+  if (is_finished_) {
+    in_.clear();
+    if (!is_delivered_) release_reservation();
+  }
   (void)hold(in_.size() + kept_bytes_);  // It has not grown since it was admitted.
   if (open_window(in_.size(), in_.next_size())) return;
   finish({StatusCode::resource_exhausted,
@@ -146,14 +154,15 @@ void Http2Call::answer() {
   if (!in_.failure().is_ok()) return;
   if (!message || has_surplus)
     return finish({StatusCode::internal, "grpc: this method takes exactly one message"});
-  if (!hold(message->size())) return finish(lack_of_memory());
+  // Other methods keep the request in memory until they finish, and so the reservation.
+  if (is_waiting()) release_reservation();
+  shrink_reservation(message->size());
+  if (!hold(message->size())) return finish(refuse_for_memory());
   kept_bytes_ = message->size();
   is_delivered_ = true;
   observed_.received(message->size());
   method_->answer(shared_from_this(), *message);
   in_.clear();
-  // Other methods keep the request in memory until they finish, and so the reservation.
-  if (is_waiting()) release_reservation();
 }
 
 /// Returns false if the call has finished.
@@ -172,10 +181,17 @@ void Http2Call::send(std::string_view message, std::shared_ptr<const void> owner
   observed_.sent(add_output([&](SendQueue& out) { out.add(message, owner); }));
 }
 
-void Http2Call::send_pieces(const std::vector<std::string_view>& pieces,
-                            std::shared_ptr<const void> owner) {
-  if (prepare_to_send())
-    observed_.sent(add_output([&](SendQueue& out) { out.add(pieces, owner); }));
+void Http2Call::begin_message(std::size_t bytes) {
+  if (!prepare_to_send()) return;
+  observed_.sent(bytes + add_output([&](SendQueue& out) { out.add_prefix(bytes); }));
+  if (method_->open) return;
+  observed_.begin_response();
+  release_reservation();
+  (void)hold(kept_bytes_ = 0);
+}
+
+void Http2Call::send_piece(const raftkit::Bytes& piece) {
+  if (prepare_to_send()) add_output([&](SendQueue& out) { out.add_plain(piece); });
 }
 
 void Http2Call::finish(Status status) {
@@ -198,8 +214,9 @@ void Http2Call::abort() {
 }
 
 void Http2Call::on_writable() {
-  if (handler_ == nullptr) return;
+  if (handler_ == nullptr) return set_writable();
   advance();  // first, or a handler that always has output would never hear its client
+  set_writable();
   if (!is_finished_) handler_->on_writable();
 }
 

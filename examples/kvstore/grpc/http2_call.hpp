@@ -27,8 +27,8 @@ class Http2Call final : public Call, public Exchange {
   [[nodiscard]] std::string_view metadata(std::string_view name) const override;
   void send(const google::protobuf::MessageLite& message) override;
   void send(std::string_view message, std::shared_ptr<const void> owner) override;
-  void send_pieces(const std::vector<std::string_view>& pieces,
-                   std::shared_ptr<const void> owner) override;
+  void begin_message(std::size_t bytes) override;
+  void send_piece(const raftkit::Bytes& piece) override;
   void finish(Status status) override;
   void abort() override;
   [[nodiscard]] std::size_t waiting_bytes() const override { return unsent_bytes(); }

@@ -27,21 +27,30 @@ void PlainRequest::receive(std::string_view bytes) {
 }
 
 void PlainRequest::advance() {
-  if (!is_taken_ && !hold(body_.size())) refuse("429");
+  // A client need not announce the length, so a body that grows large reserves the most it may be.
+  const bool is_large = !has_request_ended() && body_.size() > kStreamWindowBytes / 2;
+  if (is_large) (void)reserve(service_.max_body_bytes);
+  if (!is_taken_ && !hold(body_.size())) {
+    refuse_for_memory();
+    refuse("429");
+  }
   if (!is_taken_ && has_request_ended() && !park(kMaxUnreadPlainBytes)) {
     is_taken_ = true;
+    body_bytes_ = body_.size();
+    // A short body may be complete while it still waits for its reservation.
+    has_reservation() ? shrink_reservation(body_bytes_) : release_reservation();
     service_.serve(shared_from_this());
     forget_request();
   }
-  // A client need not announce the length, so a body that grows large reserves the most it may be.
-  const bool is_large = body_.size() > kStreamWindowBytes / 2;
-  if (!open_window(body_.size(), is_large ? service_.max_body_bytes : 0) && !is_taken_)
+  if (!open_window(body_.size(), is_large && !is_taken_ ? service_.max_body_bytes : 0) &&
+      !is_taken_)
     refuse("429");
 }
 
 void PlainRequest::refuse(std::string_view status) {
   is_taken_ = true;
   forget_request();
+  release_reservation();
   (void)hold(0);
   respond(std::array{header_field(":status", status)}, Body::none);
 }
@@ -80,7 +89,16 @@ void PlainRequest::abort() {
 }
 
 void PlainRequest::release_request() {
-  if (connection() != nullptr) release_reservation();
+  body_bytes_ = 0;
+  keep_request();
+}
+
+void PlainRequest::keep_request() {
+  if (connection() == nullptr) return;
+  release_reservation();
+  if (hold(body_bytes_)) return;
+  refuse_for_memory();
+  reset();
 }
 
 void PlainRequest::on_writable() {

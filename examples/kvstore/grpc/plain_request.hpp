@@ -59,6 +59,8 @@ class PlainRequest final : public Exchange, public std::enable_shared_from_this<
   void abort();
   /// Releases the body's part of the connection's budget. The end of the response does this too.
   void release_request();
+  /// Does the same while the body stays in memory. Resets the stream if that is too much.
+  void keep_request();
   /// The number of bytes that the client has not read yet.
   [[nodiscard]] std::size_t waiting_bytes() const { return unsent_bytes(); }
 
@@ -78,6 +80,7 @@ class PlainRequest final : public Exchange, public std::enable_shared_from_this<
   const PlainService& service_;
   RequestHead head_;
   std::string body_;
+  std::size_t body_bytes_ = 0;  // of the request that is being served
   Listener listener_;
   bool is_taken_ = false;  // The request was served or refused.
 };

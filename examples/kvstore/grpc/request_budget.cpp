@@ -11,7 +11,7 @@ bool RequestBudget::reserve(std::int32_t stream, std::size_t bytes) {
 
 void RequestBudget::release(std::int32_t stream) {
   waiting_.erase(stream);
-  if (const auto held = reserved_.extract(stream)) reserved_bytes_ -= held.mapped();
+  if (const auto held = reserved_.extract(stream)) reserved_bytes_ -= held.mapped().first;
 }
 
 std::optional<std::int32_t> RequestBudget::admit_next() {
@@ -24,7 +24,9 @@ std::optional<std::int32_t> RequestBudget::admit_next() {
 
 bool RequestBudget::try_reserve(std::int32_t stream, std::size_t bytes) {
   if (!reserved_.empty() && reserved_bytes_ + bytes > limit_bytes_) return false;
-  reserved_.emplace(stream, bytes);
+  auto memory = draw_(bytes);
+  if (!memory) return false;
+  reserved_.try_emplace(stream, bytes, *std::move(memory));
   reserved_bytes_ += bytes;
   return true;
 }

@@ -29,17 +29,21 @@ void SendQueue::add(const google::protobuf::MessageLite& message) {
   pieces_.push_back({std::move(bytes)});
 }
 
-void SendQueue::add(std::span<const std::string_view> message,
-                    const std::shared_ptr<const void>& owner) {
-  const std::size_t prefix = pieces_.size();
+void SendQueue::add(std::string_view message, const std::shared_ptr<const void>& owner) {
+  add_prefix(message.size());
+  add_plain(raftkit::Bytes::aliasing(owner, std::as_bytes(std::span(message))));
+}
+
+void SendQueue::add_prefix(std::size_t bytes) {
   pieces_.push_back({std::string(kPrefixBytes, '\0')});
-  std::size_t length = 0;
-  for (const std::string_view piece : message) {
-    if (!piece.empty()) pieces_.push_back({{}, piece, owner});
-    length += piece.size();
-  }
-  write_prefix(length, pieces_[prefix].own.data());
-  size_ += kPrefixBytes + length;
+  write_prefix(bytes, pieces_.back().own.data());
+  size_ += kPrefixBytes;
+}
+
+void SendQueue::add_plain(const raftkit::Bytes& bytes) {
+  if (bytes.empty()) return;
+  size_ += bytes.size();
+  pieces_.push_back({{}, bytes});
 }
 
 void SendQueue::add_plain(std::string bytes, std::shared_ptr<const void> held) {

@@ -11,6 +11,8 @@
 
 #include <google/protobuf/message_lite.h>
 
+#include "raftkit/bytes.hpp"
+
 namespace kvstore::http2 {
 
 /// Adds gRPC's length prefix to each message. Owner: one thread at a time.
@@ -18,10 +20,10 @@ class SendQueue {
  public:
   void add(const google::protobuf::MessageLite& message);
   /// `owner` keeps `message` alive until take() has consumed it.
-  void add(std::string_view message, const std::shared_ptr<const void>& owner) {
-    add(std::span(&message, 1), owner);
-  }
-  void add(std::span<const std::string_view> message, const std::shared_ptr<const void>& owner);
+  void add(std::string_view message, const std::shared_ptr<const void>& owner);
+  /// Adds only the prefix of a message of `bytes`.
+  void add_prefix(std::size_t bytes);
+  void add_plain(const raftkit::Bytes& bytes);
   /// Adds bytes without a prefix, and keeps `held` alive until take() has consumed them.
   void add_plain(std::string bytes, std::shared_ptr<const void> held);
 
@@ -32,10 +34,10 @@ class SendQueue {
  private:
   struct Piece {
     std::string own;
-    std::string_view shared = {};
-    std::shared_ptr<const void> owner = nullptr;
+    raftkit::Bytes shared = {};
+    std::shared_ptr<const void> held = nullptr;
 
-    [[nodiscard]] std::string_view bytes() const { return own.empty() ? shared : own; }
+    [[nodiscard]] std::string_view bytes() const { return own.empty() ? shared.view() : own; }
   };
 
   std::vector<Piece> pieces_;

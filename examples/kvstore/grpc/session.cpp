@@ -78,7 +78,9 @@ struct Session::Callbacks {
     if (head.bytes <= usual_bytes) return 0;
     const std::size_t held =
         std::min(head.bytes, kMaxHeadBytes) + head.fields.capacity() * sizeof(Field);
-    return self(user).held_head_.resize(held) ? 0 : NGHTTP2_ERR_CALLBACK_FAILURE;
+    if (self(user).held_head_.resize(held)) return 0;
+    self(user).held_head_.refuse();
+    return NGHTTP2_ERR_CALLBACK_FAILURE;
   }
 
   // NOLINTNEXTLINE(readability-function-size): nghttp2's signature
@@ -89,7 +91,10 @@ struct Session::Callbacks {
                      std::size_t size,
                      void* /*user*/) {
     nghttp2_session_consume_connection(session, size);
-    if (Exchange* found = exchange(session, id)) found->receive(text(bytes, size));
+    if (Exchange* found = exchange(session, id)) {
+      found->count_received(size);
+      found->receive(text(bytes, size));
+    }
     return 0;
   }
 
@@ -152,7 +157,8 @@ Session::Session(const Methods& methods,
                   std::move(executor),
                   std::make_shared<const ClientInfo>(
                       ClientInfo{std::move(client), options_.address, options_.certificate_name}),
-                  std::move(on_output)} {
+                  std::move(on_output),
+                  [this] { admit_requests(); }} {
   nghttp2_session_server_new2(&connection_.session, Callbacks::all(), this, options());
   announce_streams();
   nghttp2_session_set_local_window_size(
@@ -176,8 +182,7 @@ void Session::produce(std::vector<std::uint8_t>& out, std::size_t limit) {
   for (const std::int32_t id : std::exchange(connection_.yielded, {}))
     exchanges_.at(id)->advance();
   raise_stream_limit();
-  while (const auto admitted = connection_.budget.admit_next())
-    exchanges_.at(*admitted)->advance();
+  admit_requests();
   const std::uint8_t* bytes = nullptr;
   while (out.size() < limit) {
     const ssize_t count = nghttp2_session_mem_send(connection_.session, &bytes);
@@ -191,6 +196,11 @@ void Session::produce(std::vector<std::uint8_t>& out, std::size_t limit) {
   if (connection_.unread_bytes > 0) return;
   for (const std::int32_t id : std::exchange(connection_.parked, {}))
     exchanges_.at(id)->advance();
+}
+
+void Session::admit_requests() {
+  while (const auto admitted = connection_.budget.admit_next())
+    exchanges_.at(*admitted)->advance();
 }
 
 /// The limit rises in steps, so that most connections never need a second SETTINGS frame. It never

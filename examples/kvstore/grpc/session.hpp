@@ -30,6 +30,7 @@ struct SessionOptions {
   /// See ClientInfo.
   std::string address = {};
   std::string certificate_name = {};
+  std::shared_ptr<const void> place = nullptr;  ///< Is kept for as long as the connection.
 };
 
 /// Owner: the thread of `executor`.
@@ -86,6 +87,7 @@ class Session {
   [[nodiscard]] bool is_for_another_member() const;
   void turn_away(std::int32_t id);
   void close(std::int32_t id);
+  void admit_requests();
   void raise_stream_limit();
   void announce_streams();
   void on_ping(bool is_answer);

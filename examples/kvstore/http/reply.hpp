@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -52,23 +53,47 @@ class HttpReply {
   virtual void begin(const std::string& type) = 0;
   /// `held` is kept alive until the piece has been sent.
   virtual void write(std::string piece, std::shared_ptr<const void> held) = 0;
+  /// Does the same for a piece that the next one continues.
+  virtual void write_part(std::string piece, std::shared_ptr<const void> held) {
+    write(std::move(piece), std::move(held));
+  }
   virtual void end() = 0;
   /// The number of bytes that the client has not read yet.
   [[nodiscard]] virtual std::size_t waiting_bytes() const = 0;
-  /// Declares that the source no longer needs the request, so the connection may receive other
-  /// large ones.
-  virtual void release_request() {}
-  /// Returns a function that aborts the reply if it is not complete yet. Any thread may call it.
-  [[nodiscard]] virtual std::function<void()> closer() = 0;
+  /// What has become of a request that may not keep its reservation any longer.
+  enum class Request : std::uint8_t { freed, kept };
+  /// Lets other large requests use the memory that was reserved for this one. One that is kept
+  /// counts among the small ones, and is aborted if there is no room for it.
+  virtual void release_request(Request /*request*/) {}
+  /// Ends the response in a way that shows the client that it is incomplete.
+  virtual void abort() = 0;
+
+  /// Calls `then` once, when the client has read some output or is gone. Some output must be
+  /// waiting. It replaces an earlier function.
+  void when_writable(std::function<void()> then) { on_writable_ = std::move(then); }
+  /// Whether further output would be dropped.
+  [[nodiscard]] bool is_gone() const { return is_gone_; }
 
   /// Keeps `token` alive until the reply is complete or aborted.
   void keep(std::shared_ptr<const void> token) { token_ = std::move(token); }
 
+ protected:
+  void set_writable() {
+    if (const auto then = std::exchange(on_writable_, nullptr)) then();
+  }
+  void set_gone() {
+    is_gone_ = true;
+    set_writable();
+  }
+
  private:
   std::shared_ptr<const void> token_;
+  std::function<void()> on_writable_;
+  bool is_gone_ = false;
 };
 
-/// A reply during which the client can send messages. Each piece and each answer is one message.
+/// A reply during which the client can send messages. Each write() and each answer ends one
+/// message.
 class DuplexReply : public HttpReply {
  public:
   /// Calls `then` with the next message, but never from within this call. Does not call it if the

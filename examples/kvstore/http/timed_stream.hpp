@@ -19,8 +19,11 @@ class TimedStream : public std::enable_shared_from_this<TimedStream> {
   using executor_type = raftkit::Stream::executor_type;
   using Clock = std::chrono::steady_clock;
 
-  explicit TimedStream(raftkit::Stream stream)
-      : stream_(std::move(stream)), timer_(stream_.get_executor()) {}
+  /// `place` counts the connection against the limit on connections.
+  explicit TimedStream(raftkit::Stream stream, std::shared_ptr<const void> place = nullptr)
+      : place_(std::move(place)), stream_(std::move(stream)), timer_(stream_.get_executor()) {}
+
+  [[nodiscard]] const std::shared_ptr<const void>& place() const { return place_; }
 
   [[nodiscard]] executor_type get_executor() { return stream_.get_executor(); }
   [[nodiscard]] raftkit::Stream& stream() { return stream_; }
@@ -46,6 +49,7 @@ class TimedStream : public std::enable_shared_from_this<TimedStream> {
  private:
   void wait();
 
+  const std::shared_ptr<const void> place_;
   raftkit::Stream stream_;
   boost::asio::steady_timer timer_;
   Clock::time_point deadline_ = Clock::time_point::max();

@@ -40,7 +40,8 @@ class WebSocket final : public DuplexReply, public std::enable_shared_from_this<
       : stream_(std::move(stream)),
         socket_(*stream_),
         pause_(stream_->get_executor()),
-        may_hold_(std::move(limits.may_hold)) {
+        hold_(std::move(limits.hold)),
+        release_request_(std::move(limits.release_request)) {
     socket_.read_message_max(limits.message_bytes);
     socket_.auto_fragment(false);
   }
@@ -78,30 +79,30 @@ class WebSocket final : public DuplexReply, public std::enable_shared_from_this<
   }
   void begin(const std::string& /*type*/) override {}
   void write(std::string piece, std::shared_ptr<const void> held) override {
-    if (is_over_ || is_complete_) return;
     if (piece.ends_with('\n')) piece.pop_back();  // a message needs no line break to end it
-    waiting_bytes_ += piece.size();
-    pieces_.push_back({std::move(piece), std::move(held)});
-    flush();
+    add({std::move(piece), std::move(held)});
+  }
+  void write_part(std::string piece, std::shared_ptr<const void> held) override {
+    if (!piece.empty()) add({std::move(piece), std::move(held), false});
   }
   void end() override {
     is_complete_ = true;
     flush();
   }
   [[nodiscard]] std::size_t waiting_bytes() const override { return waiting_bytes_; }
-  [[nodiscard]] std::function<void()> closer() override {
-    return [weak = weak_from_this(), executor = stream_->get_executor()] {
-      boost::asio::post(executor, [weak] {
-        if (const auto self = weak.lock()) self->close();
-      });
-    };
+  void release_request(Request request) override {
+    if (request == Request::freed) given_bytes_ = 0;
+    release_request_(request);
+  }
+  void abort() override {
+    boost::asio::post(stream_->get_executor(), [self = shared_from_this()] { self->close(); });
   }
 
   void read(std::function<void(std::string)> then) override {
     if (is_over_) return;
     reader_ = std::move(then);
     given_bytes_ = 0;
-    may_hold_(in_.size());
+    (void)hold_({in_.size(), socket_.is_message_done()}, nullptr);
     pause_.cancel();
   }
   void ignore_rest() override {
@@ -114,6 +115,7 @@ class WebSocket final : public DuplexReply, public std::enable_shared_from_this<
   struct Piece {
     std::string bytes;
     std::shared_ptr<const void> held;
+    bool ends_message = true;
   };
 
   // As over HTTP/1.1, a client has so long to take each frame of at most this size.
@@ -125,10 +127,17 @@ class WebSocket final : public DuplexReply, public std::enable_shared_from_this<
   void read_ahead() {
     socket_.async_read_some(
         in_, kReadBytes, [self = shared_from_this()](Failure failed, std::size_t) {
-          if (failed || !self->may_hold_(self->given_bytes_ + self->in_.size()))
-            return self->close();
-          self->socket_.is_message_done() ? self->hand_over() : self->read_ahead();
+          failed ? self->close() : self->on_read();
         });
+  }
+
+  void on_read() {
+    if (is_over_) return;
+    const bool is_complete = socket_.is_message_done();
+    const Hold answer = hold_({given_bytes_ + in_.size(), is_complete},
+                              [self = shared_from_this()] { self->on_read(); });
+    if (answer == Hold::refused) return close();
+    if (answer == Hold::granted) is_complete ? hand_over() : read_ahead();
   }
 
   /// Until the message is asked for, nothing more is read, and TCP makes the client wait.
@@ -146,6 +155,13 @@ class WebSocket final : public DuplexReply, public std::enable_shared_from_this<
     if (const auto reader = std::exchange(reader_, nullptr)) reader(std::move(message));
   }
 
+  void add(Piece piece) {
+    if (is_over_ || is_complete_) return;
+    waiting_bytes_ += piece.bytes.size();
+    pieces_.push_back(std::move(piece));
+    flush();
+  }
+
   void flush() {
     if (is_writing_ || is_over_ || (pieces_.empty() && !is_complete_)) return;
     is_writing_ = true;
@@ -154,7 +170,7 @@ class WebSocket final : public DuplexReply, public std::enable_shared_from_this<
     const std::string_view frame = rest.substr(0, kFrameBytes);
     stream_->expires_after(kWritePatience);
     socket_.async_write_some(
-        frame.size() == rest.size(),
+        frame.size() == rest.size() && pieces_.front().ends_message,
         boost::asio::buffer(frame),
         [self = shared_from_this(), size = frame.size()](Failure failed, std::size_t) {
           failed ? self->close() : self->on_written(size);
@@ -170,6 +186,7 @@ class WebSocket final : public DuplexReply, public std::enable_shared_from_this<
       pieces_.pop_front();
       taken_ = 0;
     }
+    set_writable();
     if (source_ != nullptr && !is_complete_) source_->on_writable();
     flush();
   }
@@ -187,12 +204,14 @@ class WebSocket final : public DuplexReply, public std::enable_shared_from_this<
     pause_.cancel();
     reader_ = nullptr;
     source_.reset();
+    set_gone();
   }
 
   const std::shared_ptr<TimedStream> stream_;
   websocket::stream<TimedStream&, false> socket_;
   boost::asio::steady_timer pause_;  // is waited for while a message is not asked for
-  const std::function<bool(std::size_t)> may_hold_;
+  const HoldRequest hold_;
+  const std::function<void(Request)> release_request_;
   std::size_t given_bytes_ = 0;  // of the message that is being served
   boost::beast::flat_buffer in_;
   std::function<void(std::string)> reader_;

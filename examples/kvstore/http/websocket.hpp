@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 
@@ -12,11 +13,20 @@ namespace kvstore {
 
 [[nodiscard]] bool is_websocket_upgrade(const HttpRequest& request);
 
+/// What a client has sent, and the server still has in memory.
+struct HeldRequest {
+  std::size_t bytes = 0;
+  bool is_complete = false;
+};
+enum class Hold : std::uint8_t { granted, later, refused };
+/// Asks whether the client may send more. After Hold::later, `retry` is called. Without a
+/// `retry`, it only reports that the request has shrunk.
+using HoldRequest = std::function<Hold(const HeldRequest&, std::function<void()> retry)>;
+
 struct WebSocketLimits {
   std::size_t message_bytes = 0;
-  /// Is told how many bytes of the client's messages are in memory, and returns whether that is
-  /// allowed.
-  std::function<bool(std::size_t)> may_hold;
+  HoldRequest hold;
+  std::function<void(HttpReply::Request)> release_request;  ///< See HttpReply::release_request().
 };
 
 /// Answers the upgrade `request`, and calls `serve` if the handshake succeeds. The connection

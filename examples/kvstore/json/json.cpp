@@ -1,36 +1,11 @@
 #include "json/json.hpp"
 
-#include <memory>
+#include <algorithm>
 #include <utility>
-
-#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
-#include <google/protobuf/util/json_util.h>
-#include <google/protobuf/util/type_resolver_util.h>
 
 #include "json/json_scanner.hpp"
 
 namespace kvstore::json {
-
-namespace pb = google::protobuf;
-using raftkit::Errc;
-using raftkit::Error;
-using raftkit::Result;
-
-namespace {
-
-const std::string kTypes = "type.googleapis.com";
-
-pb::util::TypeResolver& types() {
-  static const std::unique_ptr<pb::util::TypeResolver> made(
-      pb::util::NewTypeResolverForDescriptorPool(kTypes, pb::DescriptorPool::generated_pool()));
-  return *made;
-}
-
-std::string url_of(const pb::Descriptor& type) {
-  return kTypes + "/" + std::string(type.full_name());
-}
-
-}  // namespace
 
 std::string_view take_object(std::string_view& text) {
   text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
@@ -53,17 +28,6 @@ std::string_view take_object(std::string_view& text) {
   } while (depth > 0 && end < text.size());
   const std::string_view object = text.substr(0, end);
   text.remove_prefix(object.size());
-  return object;
-}
-
-Result<std::string> from_message(std::string_view message, const pb::Descriptor& type) {
-  pb::util::JsonPrintOptions options;
-  options.preserve_proto_field_names = true;
-  std::string object;
-  pb::io::ArrayInputStream in(message.data(), static_cast<int>(message.size()));
-  pb::io::StringOutputStream out(&object);
-  const auto printed = pb::util::BinaryToJsonStream(&types(), url_of(type), &in, &out, options);
-  if (!printed.ok()) return Error(Errc::corrupt_data, std::string(printed.message()));
   return object;
 }
 

@@ -1,4 +1,4 @@
-// Conversion between protobuf messages and JSON, in the format of etcd's gateway.
+// Conversion from JSON to protobuf messages, in the format of etcd's gateway.
 #pragma once
 
 #include <string>
@@ -11,7 +11,7 @@
 namespace kvstore::json {
 
 /// The maximum nesting depth of objects and arrays in a request. It allows transactions of 30
-/// levels, the deepest whose responses protobuf can print.
+/// levels, the deepest whose responses protobuf's clients can parse.
 inline constexpr int kMaxDepth = 96;
 
 /// Removes the next object from the front of `text`, which may hold any number of objects, and
@@ -24,11 +24,6 @@ inline constexpr int kMaxDepth = 96;
 /// error. Errors: invalid_argument, with a message for the client.
 [[nodiscard]] raftkit::Result<std::string> to_message(std::string_view object,
                                                       const google::protobuf::Descriptor& type);
-
-/// Converts an encoded message to JSON. Fields have their names from the .proto file, and those
-/// without a value are omitted. Errors: corrupt_data if `message` is not of `type`.
-[[nodiscard]] raftkit::Result<std::string> from_message(std::string_view message,
-                                                        const google::protobuf::Descriptor& type);
 
 /// Returns `text` as a JSON string. Bytes that are not UTF-8 become U+FFFD.
 [[nodiscard]] std::string string_literal(const std::string& text);

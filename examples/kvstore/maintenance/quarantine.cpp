@@ -6,8 +6,8 @@
 
 #include "maintenance/hash_kv.hpp"
 #include "rpc/alarms.hpp"
+#include "rpc/kv/watch_service.hpp"
 #include "rpc/member_progress.hpp"
-#include "rpc/watch_service.hpp"
 #include "state_machine/features.hpp"
 
 namespace kvstore {

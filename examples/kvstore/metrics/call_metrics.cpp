@@ -8,8 +8,8 @@
 
 #include <google/protobuf/descriptor.h>
 
+#include "rpc/kv/watch_service.hpp"
 #include "rpc/version.hpp"
-#include "rpc/watch_service.hpp"
 
 namespace kvstore {
 

@@ -35,6 +35,9 @@ ReadStorms::ReadStorms(boost::asio::io_context& io,
   metrics.gauge(
       {"kvstore_memory_limit_bytes", "The memory limit that this member keeps within, or 0."},
       [&context] { return static_cast<double>(context.memory.limit_bytes.value_or(0)); });
+  metrics.counter({"kvstore_memory_refusals_total",
+                   "The requests and watchers that this member has refused for lack of memory."},
+                  [&context] { return static_cast<double>(context.memory_refusals->count()); });
   tick();
 }
 

@@ -67,6 +67,8 @@ class Database {
   [[nodiscard]] raftkit::Result<void> drain();
   /// What is in no file yet, roughly.
   [[nodiscard]] std::uint64_t staged_bytes() const { return db_->bytes(); }
+  /// What only old views keep in memory.
+  [[nodiscard]] std::size_t outdated_stage_bytes() const { return db_->outdated_bytes(); }
   /// Drops what was removed or overwritten between the two keys. Not for db(): see syncs_.
   void merge_tables(std::string_view begin, std::string_view end);
   /// To be kept with a view that outlives a compaction for a short time. A merge cannot drop what

@@ -15,6 +15,8 @@ void keep_heap_small() {
   // Otherwise each reader thread keeps its largest response in an arena of its own.
   ::mallopt(M_MMAP_THRESHOLD, 128 << 10);  // NOLINT(concurrency-mt-unsafe): called at the start
   ::mallopt(M_ARENA_MAX, 2);               // NOLINT(concurrency-mt-unsafe): as above
+  // The pieces of responses are smaller than that, and the next ones need their memory again.
+  ::mallopt(M_TRIM_THRESHOLD, 4 << 20);  // NOLINT(concurrency-mt-unsafe): as above
 #endif
 }
 

@@ -13,17 +13,17 @@ namespace kvstore::platform {
 struct Share {
   static constexpr std::size_t kWhole = 128;
 
-  static constexpr std::size_t kRequests = 8;
+  static constexpr std::size_t kConnections = 40;
+  static constexpr std::size_t kConnectionBuffers = 2;
+  static constexpr std::size_t kLargeRequests = 4;
+  /// What cannot be divided into pieces. Only a use that is larger than this is refused.
+  static constexpr std::size_t kUndivided = 16;
+  static constexpr std::size_t kUnaskedRequests = 8;
   static constexpr std::size_t kQueuedReads = 4;
-  /// The largest response to a read. That to a write may have half of it, and reserves it here.
-  static constexpr std::size_t kOneResponse = 40;
-  static constexpr std::size_t kOtherResponses = 4;  ///< that are being built meanwhile
-  static constexpr std::size_t kUnreadResponses = 6;
-  static constexpr std::size_t kUnreadPages = 4;
+  static constexpr std::size_t kResponsePieces = 12;
   static constexpr std::size_t kWatchers = 6;
-  static constexpr std::size_t kUnreadEvents = 4;
-  static constexpr std::size_t kOneRevision =
-      20;  ///< its events, while they are read from the history
+  static constexpr std::size_t kUnreadEvents = 6;
+  static constexpr std::size_t kOutdatedStages = 2;
   static constexpr std::size_t kUnappliedEntries = 6;
   static constexpr std::size_t kEntriesInFlight = 2;  ///< to each follower
   static constexpr std::size_t kBatch = 1;            ///< its changes, and again its events

@@ -7,6 +7,9 @@ namespace kvstore::platform {
 /// client's host has become unreachable. Best effort.
 void tune_client_socket(int socket);
 
+/// Makes the kernel queue only a few bytes beyond those that are on their way. Best effort.
+void limit_send_queue(int socket);
+
 /// Whether the kernel holds written bytes that the other side has not acknowledged yet.
 [[nodiscard]] bool has_unacknowledged_bytes(int socket);
 

@@ -32,6 +32,11 @@ void tune_client_socket(int socket) {
   set_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, kUnansweredMilliseconds);
 }
 
+void limit_send_queue(int socket) {
+  constexpr int unsent_bytes = 16 << 10;
+  set_option(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, unsent_bytes);
+}
+
 bool has_unacknowledged_bytes(int socket) {
   int bytes = 0;
   return ::ioctl(socket, SIOCOUTQ, &bytes) == 0 && bytes > 0;

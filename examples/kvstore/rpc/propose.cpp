@@ -15,23 +15,6 @@ raftkit::Bytes encode(const google::protobuf::MessageLite& message) {
   });
 }
 
-namespace {
-
-void propose_and_await(const ServiceContext& context,
-                       const raftkit::Bytes& command,
-                       Replica::ProposeDone done) {
-  const auto& awaited = context.state_machine.awaited_responses();
-  if (awaited == nullptr) return context.replica.propose(command, std::move(done));
-  context.replica.propose(command,
-                          [awaited, ticket = awaited->add(command), done = std::move(done)](
-                              raftkit::error_code failed, const raftkit::ProposeResult& result) {
-                            awaited->remove(ticket);
-                            done(failed, result);
-                          });
-}
-
-}  // namespace
-
 void submit(const ServiceContext& context,
             const auth::Caller& caller,
             Command& command,
@@ -47,7 +30,7 @@ void submit(const ServiceContext& context,
   const Level needed = level_needed(command);
   const bool has_limits = command.has_delete_range() || command.has_txn();
   if (needed == Level::first_release && !has_limits)
-    return propose_and_await(context, encode(command), std::move(done));
+    return replica.propose(encode(command), std::move(done));
 
   // What kvstore 0.2.0 knows needs no record in the log: its members propose it without one.
   const raftkit::MembershipPtr members = replica.status().membership;
@@ -58,7 +41,7 @@ void submit(const ServiceContext& context,
   const Level level = std::max(Level{context.state_machine.feature_level().level},
                                unrecorded(level_of_all_members));
   if (has_limits) command.set_limits(number_of(level));
-  if (needed <= level) return propose_and_await(context, encode(command), std::move(done));
+  if (needed <= level) return replica.propose(encode(command), std::move(done));
 
   // A founder is late, and the level is not recorded yet. In the log it keeps that founder out if
   // it is too old.
@@ -73,7 +56,7 @@ void submit(const ServiceContext& context,
   replica.propose(encode(raise),
                   [&context, bytes = encode(command), done = std::move(done)](
                       raftkit::error_code failed, const raftkit::ProposeResult&) {
-                    failed ? done(failed, {}) : propose_and_await(context, bytes, done);
+                    failed ? done(failed, {}) : context.replica.propose(bytes, done);
                   });
 }
 

@@ -28,17 +28,25 @@ void submit(const ServiceContext& context,
 /// Larger results are decoded on a reader thread, so that they do not block the node's thread.
 inline constexpr std::size_t kSmallResult = std::size_t{64} << 10;
 
+using SendDeferred = void (*)(const ServiceContext&, std::shared_ptr<Call>, DeferredResponse);
+
 /// Proposes `command` and calls `then` to finish the call with the result. If the command fails,
-/// finishes the call with the error instead.
+/// finishes the call with the error instead. `send_deferred` answers the call if the state machine
+/// has deferred the response.
 template <class Call, class Then>
 void propose(const ServiceContext& context,
              Command& command,
              std::shared_ptr<Call> call,
-             Then then) {
+             Then then,
+             SendDeferred send_deferred = nullptr) {
   using raftkit::ProposeResult;
-  const auto finish = [&context, call, then](const ProposeResult& proposed) {
+  const auto finish = [&context, call, then, send_deferred](const ProposeResult& proposed) {
     const auto decoded = decode_result(proposed.result, call->response);
-    decoded ? then() : call->finish(report(context, *call->untyped(), decoded.error()));
+    if (decoded) return then();
+    DeferredResponse deferred = context.state_machine.deferred_responses().remove(proposed.result);
+    if (deferred.view != nullptr && send_deferred != nullptr)
+      return send_deferred(context, call->untyped(), std::move(deferred));
+    call->finish(report(context, *call->untyped(), decoded.error()));
   };
   submit(context,
          call->untyped()->caller(),
@@ -49,7 +57,7 @@ void propose(const ServiceContext& context,
            // The command has been applied, so the call is answered even if the readers refuse the
            // work.
            context.readers.async_read(
-               Readers::Kind::result, call->client(), [finish, proposed](raftkit::error_code) {
+               Readers::Kind::write, call->client(), [finish, proposed](raftkit::error_code) {
                  finish(proposed);
                });
          });

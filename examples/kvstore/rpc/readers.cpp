@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <numeric>
 #include <vector>
 
 #include <boost/asio/post.hpp>
@@ -22,59 +21,16 @@ constexpr std::chrono::milliseconds kShortestReadersTick{500};
 
 }  // namespace
 
-Readers::Held::Held(std::weak_ptr<Readers> readers,
-                    std::string client,
-                    std::size_t bytes,
-                    Deadline deadline)
-    : readers_(std::move(readers)),
-      client_(std::move(client)),
-      bytes_(bytes),
-      deadline_(std::move(deadline)) {}
-
-Readers::Held::~Held() {
-  if (const auto readers = readers_.lock()) readers->release(client_, bytes_, deadline_);
-}
-
-Readers::Building::Building(Readers& readers) : readers_(readers) {
-  const std::lock_guard lock(readers.mutex_);
-  bytes_ = readers.building_.emplace(readers.building_.end());
-}
-
-Readers::Building::~Building() {
-  const std::lock_guard lock(readers_.mutex_);
-  readers_.building_.erase(bytes_);
-  readers_.may_grow_.notify_all();
-}
-
-bool Readers::Building::may_grow_to(std::size_t bytes) const {
-  const auto& all = readers_.building_;
-  if (bytes <= *bytes_ || readers_.limits_.building_bytes == kUnlimited) return true;
-  if (bytes_ == all.begin()) return readers_.has_memory(Kind::range);
-  return std::accumulate(std::next(all.begin()), all.end(), bytes - *bytes_) <=
-         readers_.limits_.building_bytes;
-}
-
-raftkit::error_code Readers::Building::resize(std::size_t bytes, const IsGivenUp& is_given_up) {
-  std::unique_lock lock(readers_.mutex_);
-  ++readers_.blocked_builders_;
-  readers_.may_grow_.wait(
-      lock, [&] { return readers_.is_stopped_ || is_given_up() || may_grow_to(bytes); });
-  --readers_.blocked_builders_;
-  if (readers_.is_stopped_) return Errc::stopped;
-  if (is_given_up()) return Errc::timed_out;
-  *bytes_ = bytes;
-  return {};
-}
-
 Readers::Readers(const Limits& limits)
-    : limits_(limits),
+    : max_waiting_(limits.max_waiting),
+      pieces_(platform::MemoryPool::make(limits.piece_bytes)),
+      whole_(platform::MemoryPool::make(limits.whole_bytes)),
       lanes_{Lane("kvstore-key", limits.threads),
              Lane("kvstore-lookup", 1 + limits.threads / 2),
              Lane("kvstore-page", 1 + limits.threads / 2),
              Lane("kvstore-range", limits.threads),
              Lane("kvstore-history", 1),
-             Lane("kvstore-write", 2),
-             Lane("kvstore-result", 1)} {}
+             Lane("kvstore-write", 2)} {}
 
 Readers::~Readers() {
   stop();
@@ -87,19 +43,19 @@ void Readers::join() {
 }
 
 void Readers::async_read(
-    Kind kind, const std::string& client, Read read, IsGivenUp is_given_up, Purpose purpose) {
-  Line& line = purpose == Purpose::write ? lane_of(kind).writes : lane_of(kind).reads;
+    Kind kind, const std::string& client, Read read, IsGivenUp is_given_up, Admission admission) {
+  Lane& lane = lane_of(kind);
   std::unique_lock lock(mutex_);
-  if (is_stopped_ || line.waiting >= limits_.max_waiting) {
+  if (is_stopped_ || (lane.waiting >= max_waiting_ && admission == Admission::unless_full)) {
     const Errc why = is_stopped_ ? Errc::stopped : Errc::overloaded;
     lock.unlock();
     return read(why);
   }
-  const auto [queue, is_new] = line.queues.try_emplace(client);
-  if (is_new) line.turns.push_back(queue);
+  const auto [queue, is_new] = lane.queues.try_emplace(client);
+  if (is_new) lane.turns.push_back(queue);
   queue->second.push_back({std::move(read), std::move(is_given_up)});
-  ++line.waiting;
-  wake(kind);
+  ++lane.waiting;
+  wake(lane);
 }
 
 void Readers::async_read_for_server(Kind kind, Read read) {
@@ -109,57 +65,38 @@ void Readers::async_read_for_server(Kind kind, Read read) {
     return read(Errc::stopped);
   }
   lane_of(kind).of_server.push_back(std::move(read));
-  wake(kind);
+  wake(lane_of(kind));
 }
 
-bool Readers::has_room(const std::string& client) const {
-  const std::lock_guard lock(mutex_);
-  return has_memory(Kind::page) && !is_over_its_limit(client);
+platform::Reservation Readers::room_for_piece(std::size_t bytes, std::size_t held_bytes) {
+  const std::size_t after = held_bytes + bytes;
+  const std::size_t for_small_pieces = after > 4 * kSmallBytes ? pieces_->limit_bytes() / 8 : 0;
+  return pieces_->try_take(bytes, for_small_pieces + after / 2);
 }
 
 std::size_t Readers::waiting_scans() const {
+  const std::size_t for_memory = whole_->waiting();
   const std::lock_guard lock(mutex_);
-  return waiting(Kind::page) + waiting(Kind::range);
+  return for_memory + lanes_.at(static_cast<std::size_t>(Kind::page)).waiting +
+         lanes_.at(static_cast<std::size_t>(Kind::range)).waiting;
 }
 
 std::size_t Readers::used_bytes() const {
-  const std::lock_guard lock(mutex_);
-  return std::accumulate(building_.begin(), building_.end(), held_bytes_);
-}
-
-std::unique_ptr<Readers::Held> Readers::hold(const std::string& client,
-                                             std::size_t bytes,
-                                             std::function<void()> drop) {
-  const std::chrono::seconds for_size(static_cast<std::int64_t>(bytes / limits_.bytes_per_second));
-  std::unique_lock lock(mutex_);
-  const Deadline deadline = {elapsed_ + limits_.time_to_take + for_size, ++holds_};
-  holders_.emplace(deadline, Holder{bytes, std::move(drop)});
-  held_bytes_ += bytes;
-  if (bytes <= kPageBytes) held_page_bytes_ += bytes;
-  clients_[client] += bytes;
-  lock.unlock();
-  return std::make_unique<Held>(weak_from_this(), client, bytes, deadline);
+  return pieces_->used_bytes() + whole_->used_bytes();
 }
 
 void Readers::tick(std::chrono::steady_clock::time_point now) {
+  whole_->tick(now);
   std::vector<Read> given_up;
-  std::vector<Holder> overdue;
   {
     const std::lock_guard lock(mutex_);
     if (last_tick_ && now - *last_tick_ < kShortestReadersTick) return;
-    elapsed_ += now - last_tick_.value_or(now);
     last_tick_ = now;
     given_up = take_out([](const Waiting& each) { return each.is_given_up && each.is_given_up(); });
-    overdue = take_overdue();
-    wake_for_memory();
-    has_trimmed_since_tick_ = false;
     maybe_trim_heap();
   }
   for (const Read& read : given_up)
     read(Errc::timed_out);
-  for (const Holder& each : overdue) {
-    if (each.drop) each.drop();
-  }
 }
 
 void Readers::stop() {
@@ -172,8 +109,8 @@ void Readers::stop() {
       std::ranges::move(lane.of_server, std::back_inserter(ended));
       lane.of_server.clear();
     }
-    may_grow_.notify_all();
   }
+  whole_->stop();
   for (const Read& read : ended)
     read(Errc::stopped);
 }
@@ -186,129 +123,61 @@ std::vector<Readers::Read> Readers::take_out(const std::function<bool(const Wait
     return true;
   };
   for (Lane& lane : lanes_) {
-    for (Line* line : {&lane.reads, &lane.writes}) {
-      for (auto& [client, queue] : line->queues)
-        line->waiting -= queue.remove_if(take);
-      line->turns.remove_if([](const auto& queue) { return queue->second.empty(); });
-      std::erase_if(line->queues, [](const auto& queue) { return queue.second.empty(); });
-    }
+    for (auto& [client, queue] : lane.queues)
+      lane.waiting -= queue.remove_if(take);
+    lane.turns.remove_if([](const auto& queue) { return queue->second.empty(); });
+    std::erase_if(lane.queues, [](const auto& queue) { return queue.second.empty(); });
   }
   return taken;
 }
 
-/// Removes only as many responses as it takes to get below the limits, and none unless a read
-/// waits.
-std::vector<Readers::Holder> Readers::take_overdue() {
-  std::vector<Holder> overdue;
-  for (auto next = holders_.begin(); next != holders_.end() && next->first.first <= elapsed_;) {
-    const auto each = next++;
-    const bool blocks_range =
-        waiting(Kind::range) + blocked_builders_ > 0 && !has_memory(Kind::range);
-    const bool blocks_page =
-        waiting(Kind::page) > 0 && !has_memory(Kind::page) && each->second.bytes <= kPageBytes;
-    if (!blocks_range && !blocks_page) continue;
-    stop_counting(each->second.bytes);
-    overdue.push_back(std::move(each->second));
-    holders_.erase(each);
-  }
-  return overdue;
-}
-
-void Readers::stop_counting(std::size_t bytes) {
-  held_bytes_ -= bytes;
-  if (bytes <= kPageBytes) held_page_bytes_ -= bytes;
-}
-
-bool Readers::has_memory(Kind kind) const {
-  if (kind == Kind::page) return held_page_bytes_ < limits_.held_page_bytes;
-  return kind != Kind::range || held_bytes_ < limits_.held_bytes;
-}
-
-bool Readers::is_over_its_limit(const std::string& client) const {
-  const auto found = clients_.find(client);
-  return found != clients_.end() && found->second >= limits_.held_bytes_per_client;
-}
-
-void Readers::wake(Kind kind) {
-  Lane& lane = lane_of(kind);
-  const bool has_work = !lane.of_server.empty() || (waiting(kind) > 0 && has_memory(kind));
-  if (lane.idle_threads == 0 || !has_work) return;
+void Readers::wake(Lane& lane) {
+  if (lane.idle_threads == 0 || (lane.of_server.empty() && lane.waiting == 0)) return;
   --lane.idle_threads;
-  boost::asio::post(lane.pool, [this, kind] { work(kind); });
+  boost::asio::post(lane.pool, [this, &lane] { work(lane); });
 }
 
-void Readers::wake_for_memory() {
-  wake(Kind::page);
-  wake(Kind::range);
-  may_grow_.notify_all();
-}
-
-void Readers::work(Kind kind) {
+void Readers::work(Lane& lane) {
   for (;;) {
     std::unique_lock lock(mutex_);
-    const Read next = take_next(kind);
+    const Read next = take_next(lane);
     if (!next) {
-      ++lane_of(kind).idle_threads;
+      ++lane.idle_threads;
       return;
     }
-    wake(kind);
+    wake(lane);
     lock.unlock();
     next({});
   }
 }
 
-Readers::Read Readers::take_next(Kind kind) {
-  Lane& lane = lane_of(kind);
+Readers::Read Readers::take_next(Lane& lane) {
   if (!lane.of_server.empty()) {
     Read next = std::move(lane.of_server.front());
     lane.of_server.pop_front();
     return next;
   }
-  if (!has_memory(kind)) return {};
-  for (const bool is_write : {lane.prefers_writes, !lane.prefers_writes}) {
-    if (Read next = take_turn(kind, is_write ? lane.writes : lane.reads)) {
-      lane.prefers_writes = !is_write;
-      return next;
-    }
-  }
-  return {};
-}
-
-Readers::Read Readers::take_turn(Kind kind, Line& line) const {
-  const auto turn = std::ranges::find_if(line.turns, [&](const auto& queue) {
-    return (kind != Kind::page && kind != Kind::range) || !is_over_its_limit(queue->first);
-  });
-  if (turn == line.turns.end()) return {};
+  if (lane.turns.empty()) return {};
+  const auto turn = lane.turns.begin();
   std::list<Waiting>& queue = (*turn)->second;
   Read next = std::move(queue.front().read);
   queue.pop_front();
-  --line.waiting;
+  --lane.waiting;
   if (queue.empty()) {
-    line.queues.erase(*turn);
-    line.turns.erase(turn);
+    lane.queues.erase(*turn);
+    lane.turns.erase(turn);
   } else {
-    line.turns.splice(line.turns.end(), line.turns, turn);
+    lane.turns.splice(lane.turns.end(), lane.turns, turn);
   }
   return next;
 }
 
-void Readers::release(const std::string& client, std::size_t bytes, const Deadline& deadline) {
-  const std::lock_guard lock(mutex_);
-  if (holders_.erase(deadline) > 0) stop_counting(bytes);
-  released_bytes_ += bytes;
-  const auto found = clients_.find(client);
-  found->second -= bytes;
-  if (found->second == 0) clients_.erase(found);
-  wake_for_memory();
-  maybe_trim_heap();
-}
-
 /// A client that lists without a pause needs the same memory again at once, and would pay a page
-/// fault for each page that was returned. The heap is therefore trimmed at most once per tick.
+/// fault for each page that was returned. The heap is therefore trimmed only when all is read.
 void Readers::maybe_trim_heap() {
-  if (has_trimmed_since_tick_ || held_bytes_ > 0 || released_bytes_ < kWorthGivingBack) return;
-  has_trimmed_since_tick_ = true;
-  released_bytes_ = 0;
+  peak_bytes_ = std::max(peak_bytes_, pieces_->take_peak_bytes() + whole_->take_peak_bytes());
+  if (used_bytes() > 0 || peak_bytes_ < kWorthGivingBack) return;
+  peak_bytes_ = 0;
   boost::asio::post(lane_of(Kind::range).pool, [] { platform::trim_heap(); });
 }
 

@@ -14,6 +14,7 @@
 #include "platform/memory_budget.hpp"
 #include "proto/rpc.pb.h"
 #include "rpc/leader_absence.hpp"
+#include "rpc/memory_refusals.hpp"
 #include "rpc/quota.hpp"
 #include "rpc/readers.hpp"
 #include "rpc/refusal_log.hpp"
@@ -49,6 +50,7 @@ struct ServiceContext {
   std::vector<std::string> auth_warnings = {};  ///< Logged when authentication is enabled.
   std::shared_ptr<ScanHistory> scans = std::make_shared<ScanHistory>();
   platform::MemoryBudget memory = {};
+  std::shared_ptr<MemoryRefusals> memory_refusals = std::make_shared<MemoryRefusals>();
 
   /// Fills in what only the serving member knows; the revision is the response's own.
   void complete(etcdserverpb::ResponseHeader& header, const raftkit::NodeStatus& status) const {

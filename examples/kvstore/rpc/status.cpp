@@ -62,8 +62,8 @@ constexpr auto kErrorStatuses = std::to_array<ErrorStatus>({
      "member"},
     {RequestError::omitted_response,
      StatusCode::data_loss,
-     "kvstore: the request was carried out, but its response did not fit into this member's memory "
-     "limit; read the previous values at the earlier revision"},
+     "kvstore: the request was carried out, but a compaction removed its previous values before "
+     "the client had read them"},
     {RequestError::void_in_term, StatusCode::unavailable, "etcdserver: leader changed"},
     {RequestError::no_identity, StatusCode::invalid_argument, "etcdserver: user name is empty"},
     {RequestError::user_name_empty, StatusCode::invalid_argument, "etcdserver: user name is empty"},

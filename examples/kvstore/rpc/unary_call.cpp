@@ -9,24 +9,21 @@ namespace kvstore {
 namespace {
 
 struct Encoded {
-  std::unique_ptr<Readers::Held> held;  // is released after the memory
-  Call::Pieces pieces;
+  platform::Reservation held;  // is released after the memory
+  std::string bytes;
 };
 
-}  // namespace
-
-std::unique_ptr<Readers::Held> hold_response(const std::shared_ptr<Call>& call,
-                                             std::size_t bytes,
-                                             Readers& readers) {
-  if (bytes <= Readers::kSmallBytes) return nullptr;
-  return readers.hold(call->client(),
-                      bytes * memory_factor(*call, readers),
-                      [weak = std::weak_ptr(call), executor = call->executor()] {
-                        boost::asio::dispatch(executor, [weak] {
-                          if (const auto late = weak.lock()) late->abort();
-                        });
-                      });
+/// Returns the reminder for a response of `bytes`, which aborts a call whose client reads nothing.
+std::function<void()> drop_if_unread(const std::shared_ptr<Call>& call, std::size_t bytes) {
+  return [weak = std::weak_ptr(call), unread = std::make_shared<std::size_t>(bytes)] {
+    const auto late = weak.lock();
+    if (late == nullptr) return;
+    const std::size_t before = std::exchange(*unread, late->waiting_bytes());
+    if (*unread == before) late->abort();
+  };
 }
+
+}  // namespace
 
 bool requires_leader(const Call& call) {
   return call.metadata("hasleader") == "true";
@@ -48,25 +45,19 @@ void answer(const std::shared_ptr<Call>& call,
     return call->finish({});
   }
   try {
-    Call::Pieces whole;
-    whole.push_back(response.SerializeAsString());
-    answer(call, std::move(whole), readers);
+    const auto encoded = std::make_shared<Encoded>();
+    encoded->bytes = response.SerializeAsString();
+    if (size > Readers::kSmallBytes) {
+      encoded->held = readers.whole_memory().take(size);
+      encoded->held->on_contention(drop_if_unread(call, size));
+    }
+    boost::asio::dispatch(call->executor(), [call, encoded] {
+      call->send(encoded->bytes, encoded);
+      call->finish({});
+    });
   } catch (const std::bad_alloc&) {
     answer(call, to_status(RequestError::response_too_large));
   }
-}
-
-void answer(const std::shared_ptr<Call>& call, Call::Pieces response, Readers& readers) {
-  const auto encoded = std::make_shared<Encoded>();
-  std::size_t bytes = 0;
-  for (const std::string& piece : response)
-    bytes += piece.size();
-  encoded->held = hold_response(call, bytes, readers);
-  encoded->pieces = std::move(response);
-  boost::asio::dispatch(call->executor(), [call, encoded] {
-    call->send_pieces({encoded->pieces.begin(), encoded->pieces.end()}, encoded);
-    call->finish({});
-  });
 }
 
 void answer(const std::shared_ptr<Call>& call, Status error) {

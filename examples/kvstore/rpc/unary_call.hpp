@@ -23,24 +23,12 @@ namespace kvstore {
 /// timeout. A follower of etcd believes in a dead leader for that long.
 [[nodiscard]] std::optional<Status> refusal(const Call& call, const ServiceContext& context);
 
-/// Returns how often the bytes of a response to `call` count against the member's memory limit.
-[[nodiscard]] inline std::size_t memory_factor(const Call& call, const Readers& readers) {
-  return readers.limits().response_bytes == Readers::kUnlimited ? 1 : call.copies_of_a_message();
-}
-
-/// Counts a response against the memory limits for as long as the result lives. Returns null for a
-/// small one. Threads: any.
-[[nodiscard]] std::unique_ptr<Readers::Held> hold_response(const std::shared_ptr<Call>& call,
-                                                           std::size_t bytes,
-                                                           Readers& readers);
-
 /// Encodes `response` on the calling thread, which may be any, and finishes the call with it. A
-/// large response counts against the client's memory limit until the client has read it.
+/// large response counts against the memory limit until the client has read it. The client is
+/// dropped if it reads nothing while others wait for that memory.
 void answer(const std::shared_ptr<Call>& call,
             const google::protobuf::MessageLite& response,
             Readers& readers);
-/// Does the same with a response that is already encoded.
-void answer(const std::shared_ptr<Call>& call, Call::Pieces response, Readers& readers);
 /// Finishes the call with an error, from any thread.
 void answer(const std::shared_ptr<Call>& call, Status error);
 
@@ -73,8 +61,6 @@ class UnaryCall {
     context_.complete(*response.mutable_header(), context_.replica.status());
     answer(call_, response, context_.readers);
   }
-  /// For a response that the caller has encoded, with its header, in place of `response`.
-  void finish_encoded(Call::Pieces encoded) { answer(call_, std::move(encoded), context_.readers); }
   /// For the few responses whose header etcd leaves out.
   void finish_without_header() { answer(call_, response, context_.readers); }
 

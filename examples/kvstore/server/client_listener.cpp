@@ -108,8 +108,14 @@ void ClientListener::accept() {
 
 /// As with etcd, a client too many waits, and all behind it in the system's queue.
 void ClientListener::admit(tcp::socket socket) {
-  if (gate_.admits(lowest_free_descriptor(socket), std::chrono::steady_clock::now())) {
-    greet(std::move(socket));
+  const auto now = std::chrono::steady_clock::now();
+  const std::size_t bytes =
+      serves_tls_ ? ConnectionLimiter::kEncryptedBytes : ConnectionLimiter::kPlainBytes;
+  Place place = gate_.admits(lowest_free_descriptor(socket), now)
+                    ? gate_.take_place(handlers_.counts_memory ? bytes : 0, now)
+                    : nullptr;
+  if (place != nullptr) {
+    greet(std::move(socket), std::move(place));
     return accept();
   }
   auto waiting = std::make_shared<tcp::socket>(std::move(socket));
@@ -123,10 +129,11 @@ void ClientListener::later(std::function<void()> then) {
   });
 }
 
-void ClientListener::greet(tcp::socket socket) {
+void ClientListener::greet(tcp::socket socket, Place place) {
   if (!url_->is_unix()) platform::tune_client_socket(socket.native_handle());
-  if (!serves_plain_) return encrypt(std::move(socket));
-  const auto stream = std::make_shared<TimedStream>(std::move(socket));
+  if (gate_.limits_memory()) platform::limit_send_queue(socket.native_handle());
+  if (!serves_plain_) return encrypt(std::move(socket), std::move(place));
+  const auto stream = std::make_shared<TimedStream>(std::move(socket), std::move(place));
   stream->expires_after(kGreetingTimeout);
   serves_tls_ ? await_first_byte(stream)
               : read_greeting(std::make_shared<Greeting>(Greeting{stream}));
@@ -141,15 +148,16 @@ void ClientListener::await_first_byte(const TimedStreamPtr& stream) {
       [self = shared_from_this(), greeting](error_code failed, std::size_t) {
         if (failed) return greeting->stream->close();
         if (greeting->bytes.front() != kTlsHandshakeRecord) return self->read_greeting(greeting);
-        self->encrypt(std::move(greeting->stream->release().lowest_layer()));
+        self->encrypt(std::move(greeting->stream->release().lowest_layer()),
+                      greeting->stream->place());
       });
 }
 
-void ClientListener::encrypt(tcp::socket socket) {
+void ClientListener::encrypt(tcp::socket socket, Place place) {
   // After a reset or a timeout, the socket no longer knows its peer.
   const std::string client = name_of_client(socket);
-  const auto stream =
-      std::make_shared<TimedStream>(raftkit::Stream(tls_->accepted(std::move(socket))));
+  const auto stream = std::make_shared<TimedStream>(
+      raftkit::Stream(tls_->accepted(std::move(socket))), std::move(place));
   if (handlers_.grpc) stream->stream().prefer_http2();
   stream->expires_after(kHandshakeTimeout);
   stream->stream().async_handshake(
@@ -195,7 +203,7 @@ void ClientListener::dispatch(const std::shared_ptr<Greeting>& greeting) {
   if (!handler) return greeting->stream->close();
   raftkit::Stream stream = greeting->stream->release();
   stream.put_back(first);
-  handler(std::move(stream));
+  handler(std::move(stream), greeting->stream->place());
 }
 
 }  // namespace kvstore

@@ -22,11 +22,15 @@ namespace kvstore {
 /// alone.
 class ClientListener : public std::enable_shared_from_this<ClientListener> {
  public:
+  /// Counts a connection against the limit for as long as it is kept.
+  using Place = std::shared_ptr<const void>;
   /// Where connections go. Reading them begins with their first byte.
   struct Handlers {
     /// For HTTP/2. If it is empty, TLS clients that offer both protocols get HTTP/1.1.
-    std::function<void(raftkit::Stream)> grpc;
-    std::function<void(raftkit::Stream)> http;
+    std::function<void(raftkit::Stream, Place)> grpc;
+    std::function<void(raftkit::Stream, Place)> http;
+    /// If false, the connections never wait for memory, so that probes get through.
+    bool counts_memory = true;
   };
 
   /// `gate` decides who is served; it must outlive the listener.
@@ -52,9 +56,9 @@ class ClientListener : public std::enable_shared_from_this<ClientListener> {
   void accept();
   void admit(tcp::socket socket);
   void later(std::function<void()> then);
-  void greet(tcp::socket socket);
+  void greet(tcp::socket socket, Place place);
   void await_first_byte(const TimedStreamPtr& stream);
-  void encrypt(tcp::socket socket);
+  void encrypt(tcp::socket socket, Place place);
   [[nodiscard]] std::string name_of_client(const boost::asio::ip::tcp::socket& socket) const;
   void read_greeting(const std::shared_ptr<Greeting>& greeting);
   void dispatch(const std::shared_ptr<Greeting>& greeting);

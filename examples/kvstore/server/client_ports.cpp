@@ -24,12 +24,15 @@ ClientPorts::ClientPorts(boost::asio::io_context& io,
                          const ServerOptions& options,
                          raftkit::Metrics& metrics,
                          const DescriptorBudget& descriptors,
-                         std::shared_ptr<raftkit::LogSink> log)
+                         std::shared_ptr<raftkit::LogSink> log,
+                         const platform::MemoryBudget& memory)
     : io_(io),
       options_(options),
       metrics_(metrics),
       log_(std::move(log)),
-      gate_(descriptors, log_) {}
+      gate_(descriptors,
+            log_,
+            memory.bytes(platform::Share::kConnections, ConnectionLimiter::kUnlimited)) {}
 
 Result<void> ClientPorts::listen() {
   const bool is_apart = !options_.listen_client_http_urls.empty();
@@ -54,15 +57,20 @@ Result<void> ClientPorts::listen(const std::string& option,
                                  const std::vector<raftkit::config::Url>& urls,
                                  const HttpSite& site,
                                  Grpc offer) {
-  const auto grpc = [this, &site, offer](raftkit::Stream stream) {
-    serve_http2(std::move(stream), site, offer);
+  const auto grpc = [this, &site, offer](raftkit::Stream stream, ClientListener::Place place) {
+    serve_http2(std::move(stream), std::move(place), site, offer);
   };
-  const auto plain = [&site](raftkit::Stream stream) { serve_http(std::move(stream), site); };
+  const auto plain = [&site](raftkit::Stream stream, ClientListener::Place place) {
+    serve_http(std::move(stream), site, std::move(place));
+  };
   for (const raftkit::config::Url& url : urls) {
     const auto shares = [&](const auto& listener) { return listener->maybe_share(url); };
     if (std::any_of(listeners_.begin(), listeners_.end(), shares)) continue;
     auto listener = std::make_shared<ClientListener>(
-        io_, gate_, ClientListener::Handlers{.grpc = grpc, .http = plain});
+        io_,
+        gate_,
+        ClientListener::Handlers{
+            .grpc = grpc, .http = plain, .counts_memory = &site != &metrics_site_});
     if (auto listening = listener->listen(url, option); !listening)
       return Error(listening.error().code(),
                    listening.error().message() + raftkit::note_on_host(options_.member));
@@ -122,11 +130,15 @@ void ClientPorts::start(const Methods& methods, Readers& readers, Pages pages) {
     listener->start(tls_);
 }
 
-void ClientPorts::serve_http2(raftkit::Stream stream, const HttpSite& site, Grpc offer) {
+void ClientPorts::serve_http2(raftkit::Stream stream,
+                              ClientListener::Place place,
+                              const HttpSite& site,
+                              Grpc offer) {
   http2::SessionOptions options{.offers_grpc = offer == Grpc::offered,
                                 .plain = http2_site(site, stream),
                                 .holds_calls = holds_calls_,
-                                .address = client_address(stream)};
+                                .address = client_address(stream),
+                                .place = std::move(place)};
   // As in etcd, a trusted CA alone does not make certificates name users.
   if (options_.client_tls.options.client_cert_auth)
     options.certificate_name = stream.certificate_name();

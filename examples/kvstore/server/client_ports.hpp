@@ -13,6 +13,7 @@
 
 #include "gateway/json_gateway.hpp"
 #include "grpc/connections.hpp"
+#include "platform/memory_budget.hpp"
 #include "process/descriptors.hpp"
 #include "rpc/readers.hpp"
 #include "server/client_listener.hpp"
@@ -36,7 +37,8 @@ class ClientPorts {
               const ServerOptions& options,
               raftkit::Metrics& metrics,
               const DescriptorBudget& descriptors,
-              std::shared_ptr<raftkit::LogSink> log);
+              std::shared_ptr<raftkit::LogSink> log,
+              const platform::MemoryBudget& memory = {});
 
   /// Binds all ports and reads the certificates. Connections are not answered yet.
   [[nodiscard]] raftkit::Result<void> listen();
@@ -61,7 +63,10 @@ class ClientPorts {
                                              Grpc offer);
   [[nodiscard]] bool serves_https() const;
   [[nodiscard]] raftkit::Result<void> open_tls(raftkit::TlsOptions options);
-  void serve_http2(raftkit::Stream stream, const HttpSite& site, Grpc offer);
+  void serve_http2(raftkit::Stream stream,
+                   ClientListener::Place place,
+                   const HttpSite& site,
+                   Grpc offer);
 
   boost::asio::io_context& io_;
   const ServerOptions& options_;

@@ -21,6 +21,19 @@ bool ConnectionLimiter::admits(int descriptor, Time now) {
   return false;
 }
 
+platform::Reservation ConnectionLimiter::take_place(std::size_t bytes, Time now) {
+  if (auto place = memory_->try_take(bytes)) return place;
+  const auto before = std::exchange(last_without_memory_, now);
+  if (before && now - *before < kQuiet) return nullptr;
+  log_->log(raftkit::LogLevel::warn,
+            "clients_wait",
+            "the memory for connections is used up, so new client connections wait until others "
+            "close; to serve more clients, raise the container's limit or --memory-limit-bytes and "
+            "restart the member",
+            {{"connections", std::to_string(memory_->limit_bytes() / bytes)}});
+  return nullptr;
+}
+
 void ConnectionLimiter::log_out_of_descriptors(Time now) {
   const auto before = std::exchange(last_full_, now);
   if (before && now - *before < kQuiet) return;

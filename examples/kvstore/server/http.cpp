@@ -1,5 +1,7 @@
 #include "server/http.hpp"
 
+#include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <sstream>
@@ -63,13 +65,15 @@ std::optional<http::status> refusal(error_code code) {
 /// One connection; keeps itself alive while something is under way.
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
-  Connection(raftkit::Stream stream, const HttpSite& site)
-      : stream_(std::make_shared<TimedStream>(std::move(stream))),
+  Connection(raftkit::Stream stream, const HttpSite& site, std::shared_ptr<const void> place)
+      : stream_(std::make_shared<TimedStream>(std::move(stream), std::move(place))),
         site_(site),
         peer_{{name_of_connection(stream_->stream()), client_address(stream_->stream())},
               stream_->stream().is_encrypted()} {}
 
   void read() {
+    reservation_.reset();
+    held_.release();
     parser_.emplace();
     parser_->header_limit(http2::kMaxHeadBytes);
     parser_->body_limit(max_body_bytes(site_));
@@ -97,12 +101,56 @@ class Connection : public std::enable_shared_from_this<Connection> {
     if (!had_header && !held_.account().is_known)
       held_.account().show({is_header_new ? token_of(request) : "", {}});
     head_bytes_ = fields + request.target().size();
-    if (!held_.resize(head_bytes_ + request.body().size() + buffer_.size()))
-      return refuse(http::status::too_many_requests);
+    admit(is_header_new && beast::iequals(request[http::field::expect], "100-continue"));
+  }
 
-    const bool waits =
-        is_header_new && beast::iequals(request[http::field::expect], "100-continue");
-    waits ? invite() : go_on();
+  void admit(bool needs_invitation) {
+    const HeldRequest held = {parser_->get().body().size() + buffer_.size(), parser_->is_done()};
+    const Hold answer = hold(held, [self = shared_from_this(), needs_invitation] {
+      self->stream_->expires_after(kIdle);
+      self->admit(needs_invitation);
+    });
+    if (answer == Hold::later) return stream_->expires_never();
+    if (answer == Hold::refused) return refuse(http::status::too_many_requests);
+    needs_invitation ? invite() : go_on();
+  }
+
+  /// Nothing is read while a large request waits for its memory, so TCP holds the client back.
+  Hold hold(const HeldRequest& request, std::function<void()> retry) {
+    const std::size_t announced =
+        parser_->is_header_done() ? parser_->content_length().value_or(0) : 0;
+    const bool is_large = std::max(announced, request.bytes) > kUnaskedBytes;
+    request_ = request;
+    if (!is_large) reservation_.reset();
+    if (is_large && reservation_ == nullptr && held_.account().is_known && retry) {
+      reservation_ =
+          turn_.take(announced > 0 ? announced : max_body_bytes(site_), std::move(retry));
+      if (reservation_ == nullptr) return Hold::later;
+      checked_bytes_ = request.bytes;
+      reservation_->on_contention([weak = weak_from_this()] {
+        if (const auto self = weak.lock()) self->drop_if_stalled();
+      });
+    }
+    const std::size_t reserved = reservation_ == nullptr ? 0 : reservation_->bytes();
+    if (held_.resize(head_bytes_ + request.bytes - std::min(request.bytes, reserved)))
+      return Hold::granted;
+    held_.refuse();
+    return Hold::refused;
+  }
+
+  /// Other requests wait for the memory of this one. A client that does not read its response meets
+  /// the timeout of the write instead.
+  void drop_if_stalled() {
+    const std::size_t before = std::exchange(checked_bytes_, request_.bytes);
+    if (!request_.is_complete && request_.bytes < before + kLeastProgressBytes) stream_->close();
+  }
+
+  /// A call that may wait for ever, also for its client, must not keep memory that other requests
+  /// wait for.
+  void release_request(HttpReply::Request request) {
+    if (request == HttpReply::Request::freed) request_.bytes = 0;
+    reservation_.reset();
+    if (hold(request_, nullptr) == Hold::refused) stream_->close();
   }
 
   void go_on() { parser_->is_done() ? answer() : receive(); }
@@ -156,9 +204,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
     accept_websocket(stream_,
                      request,
                      {max_body_bytes(site_),
-                      [self = shared_from_this()](std::size_t bytes) {
-                        return self->held_.resize(self->head_bytes_ + bytes);
-                      }},
+                      std::bind_front(&Connection::hold, shared_from_this()),
+                      std::bind_front(&Connection::release_request, shared_from_this())},
                      [self = shared_from_this(), path](const std::shared_ptr<DuplexReply>& reply) {
                        self->site_.gateway->serve_messages(
                            path, self->parser_->get(), self->peer_.client, reply);
@@ -174,6 +221,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     parser_.reset();
     buffer_.clear();
     buffer_.shrink_to_fit();
+    reservation_.reset();
     held_.release();
   }
 
@@ -185,11 +233,13 @@ class Connection : public std::enable_shared_from_this<Connection> {
             .is_http10 = request.version() == 10,
             .is_head = request.method() == http::verb::head,
             .allowed_origin = site_.access.allowed_origin(text_of(request[http::field::origin])),
-            .keeps_alive = keeps_alive},
+            .keeps_alive = keeps_alive,
+            .release_request = std::bind_front(&Connection::release_request, shared_from_this())},
         [self = shared_from_this()](bool may_go_on) { may_go_on ? self->read() : self->end(); });
   }
 
   void end() {
+    reservation_.reset();
     stream_->stream().end();
     stream_->expires_after(kLinger);
     drain();
@@ -206,7 +256,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::shared_ptr<TimedStream> stream_;
   const HttpSite& site_;
   const HttpPeer peer_;
-  HeldMemory held_{MemoryAccount::open(site_.request_memory)};
+  HeldMemory held_{MemoryAccount::of_connection(site_.request_memory)};
+  MemoryTurn turn_{site_.request_memory->large, stream_->get_executor()};
+  platform::Reservation reservation_;  // for a large request
+  HeldRequest request_;
+  std::size_t checked_bytes_ = 0;  // of request_, at the last drop_if_stalled()
   std::size_t head_bytes_ = 0;
   // The limit also bounds the lines around chunks, and trailers, which the parser does not.
   beast::flat_buffer buffer_{http2::kMaxHeadBytes};
@@ -215,8 +269,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
 }  // namespace
 
-void serve_http(raftkit::Stream stream, const HttpSite& site) {
-  std::make_shared<Connection>(std::move(stream), site)->read();
+void serve_http(raftkit::Stream stream, const HttpSite& site, std::shared_ptr<const void> place) {
+  std::make_shared<Connection>(std::move(stream), site, std::move(place))->read();
 }
 
 }  // namespace kvstore

@@ -26,7 +26,9 @@ struct HttpSite {
 /// Answers on one connection until it closes or says nothing for a while: GET and HEAD of the
 /// site's pages; POST or a WebSocket to the gateway; OPTIONS of anything, which browsers ask;
 /// everything else is 404, as in etcd. A host that `site.access` does not admit gets 421. `site`
-/// must outlive the connection.
-void serve_http(raftkit::Stream stream, const HttpSite& site);
+/// must outlive the connection, and `place` is kept until it ends.
+void serve_http(raftkit::Stream stream,
+                const HttpSite& site,
+                std::shared_ptr<const void> place = nullptr);
 
 }  // namespace kvstore

@@ -79,12 +79,8 @@ void Http1Reply::end() {
   flush_soon();
 }
 
-std::function<void()> Http1Reply::closer() {
-  return [weak = weak_from_this(), executor = stream_->get_executor()] {
-    boost::asio::post(executor, [weak] {
-      if (const auto self = weak.lock()) self->close();
-    });
-  };
+void Http1Reply::abort() {
+  boost::asio::post(stream_->get_executor(), [self = shared_from_this()] { self->close(); });
 }
 
 std::string Http1Reply::head(const HttpAnswer& answer, std::optional<std::size_t> length) const {
@@ -150,6 +146,7 @@ void Http1Reply::on_written(error_code failed, std::size_t count) {
     pieces_.pop_front();
   }
   stream_->expires_never();
+  set_writable();
   if (source_ != nullptr && !is_complete_) source_->on_writable();
   flush();
 }
@@ -177,6 +174,7 @@ void Http1Reply::close() {
   stream_->close();
   source_.reset();
   done_ = nullptr;
+  set_gone();
 }
 
 }  // namespace kvstore

@@ -24,6 +24,7 @@ class Http1Reply final : public HttpReply, public std::enable_shared_from_this<H
     bool is_head = false;              ///< The client wants only the headers.
     std::string allowed_origin = "*";  ///< HttpAccess::allowed_origin()
     bool keeps_alive = true;           ///< another request may follow
+    std::function<void(Request)> release_request = nullptr;
   };
 
   /// `done` is called when the whole response has been sent, with whether another request may
@@ -36,7 +37,10 @@ class Http1Reply final : public HttpReply, public std::enable_shared_from_this<H
   void write(std::string piece, std::shared_ptr<const void> held) override;
   void end() override;
   [[nodiscard]] std::size_t waiting_bytes() const override { return waiting_bytes_; }
-  [[nodiscard]] std::function<void()> closer() override;
+  void release_request(Request request) override {
+    if (form_.release_request) form_.release_request(request);
+  }
+  void abort() override;
 
  private:
   struct Piece {

@@ -29,9 +29,14 @@ class Http2Reply final : public HttpReply, public std::enable_shared_from_this<H
   void start() {
     stream_->listen({.on_writable =
                          [this] {
+                           set_writable();
                            if (source_ != nullptr) source_->on_writable();
                          },
-                     .on_close = [self = shared_from_this()] { self->source_.reset(); }});
+                     .on_close =
+                         [self = shared_from_this()] {
+                           self->source_.reset();
+                           self->set_gone();
+                         }});
   }
 
   void answer(HttpAnswer answer) override {
@@ -52,14 +57,10 @@ class Http2Reply final : public HttpReply, public std::enable_shared_from_this<H
   }
   void end() override { stream_->end(); }
   [[nodiscard]] std::size_t waiting_bytes() const override { return stream_->waiting_bytes(); }
-  void release_request() override { stream_->release_request(); }
-  [[nodiscard]] std::function<void()> closer() override {
-    return [weak = weak_from_this(), executor = executor_] {
-      boost::asio::post(executor, [weak] {
-        if (const auto self = weak.lock()) self->stream_->abort();
-      });
-    };
+  void release_request(Request request) override {
+    request == Request::freed ? stream_->release_request() : stream_->keep_request();
   }
+  void abort() override { stream_->abort(); }
 
  private:
   void send_head(const HttpAnswer& answer, std::vector<http2::Field> fields) {

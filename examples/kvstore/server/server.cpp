@@ -191,8 +191,9 @@ class Server {
       Result<std::unique_ptr<KvStateMachine>> opened) {
     if (!opened) return std::move(opened).error();
     state_machine_ = opened->get();
+    state_machine_->defer_responses_above(2 * Readers::kSmallBytes);
     if (memory_.limit_bytes)
-      state_machine_->limit_responses(memory_.bytes(platform::Share::kOneResponse / 2));
+      state_machine_->kept_views().limit_stages(memory_.bytes(platform::Share::kOutdatedStages));
     auto lessor = lease::Lessor::open(*state_machine_, lessor_options());
     if (!lessor) return std::move(lessor).error();
     lessor_ = *std::move(lessor);
@@ -375,7 +376,7 @@ class Server {
   boost::asio::signal_set signals_;
 
   DescriptorBudget descriptors_{raise_descriptor_limit()};
-  ClientPorts ports_{io_, options_, metrics_, descriptors_, log_};
+  ClientPorts ports_{io_, options_, metrics_, descriptors_, log_, memory_};
   raftkit::storage::DiskCounters disk_counters_;
   std::unique_ptr<raftkit::storage::Disk> counted_disk_ =
       raftkit::storage::make_counting_disk(raftkit::storage::posix_disk(), disk_counters_);

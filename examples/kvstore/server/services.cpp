@@ -8,12 +8,13 @@
 #include "rpc/auth/auth_service.hpp"
 #include "rpc/cluster_service.hpp"
 #include "rpc/kv/kv_service.hpp"
+#include "rpc/kv/watch_service.hpp"
 #include "rpc/leases/lease_service.hpp"
 #include "rpc/locks/election_service.hpp"
 #include "rpc/locks/lock_service.hpp"
 #include "rpc/member_progress.hpp"
 #include "rpc/propose.hpp"
-#include "rpc/watch_service.hpp"
+#include "server/memory_limits.hpp"
 #include "state_machine/result.hpp"
 
 namespace kvstore {
@@ -41,8 +42,10 @@ watch::DispatcherOptions dispatcher_options(const ServiceContext& context) {
   options.progress_interval = context.watch_progress_interval;
   options.max_watcher_bytes = context.max_watcher_bytes;
   context.memory.fit(options.held_history_bytes, platform::Share::kUnreadEvents);
-  if (context.memory.limit_bytes)
-    options.max_revision_bytes = context.memory.bytes(platform::Share::kOneRevision);
+  context.memory.fit(options.max_sorted_bytes, platform::Share::kUndivided);
+  options.on_refusal = [&context](std::string_view what) {
+    context.memory_refusals->add(*context.log, what);
+  };
   return options;
 }
 
@@ -74,8 +77,8 @@ Services::Services(boost::asio::io_context& io,
       timer_(io) {
   methods_.set_max_message_bytes(context_.max_request_bytes + kMessageOverhead);
   RequestMemory& requests = *methods_.request_memory();
-  context_.memory.fit(requests.of_known.limit_bytes, platform::Share::kRequests);
-  context_.memory.fit(requests.of_strangers.limit_bytes, platform::Share::kRequests / 4);
+  fit_into(context_.memory, requests);
+  requests.on_refusal = [this] { context_.memory_refusals->add(*context_.log, "a request"); };
   add_kv_methods(methods_, context_);
   add_watch_methods(methods_, context_, dispatcher_);
   lease_expiry_.mind_pauses();
@@ -112,6 +115,8 @@ void Services::tick() {
     const auto now = std::chrono::steady_clock::now();
     dispatcher_.tick(now);
     context_.readers.tick(now);
+    methods_.request_memory()->large->tick(now);
+    tick_kept_views(now);
     required_leader_.tick(now);
     quarantine_.tick();
     health_.tick();
@@ -122,6 +127,22 @@ void Services::tick() {
     if (disk_guard_) disk_guard_->check();
     tick();
   });
+}
+
+/// What old views keep on the disk must neither raise the NOSPACE alarm nor fill the disk.
+void Services::tick_kept_views(std::chrono::steady_clock::time_point now) {
+  if (now < next_views_tick_) return;
+  next_views_tick_ = now + kTick / 2;
+  const auto lacks_space = [&context = context_] {
+    const mvcc::Store::Sizes sizes = context.state_machine.sizes();
+    const std::uint64_t quota = context.quota->most_bytes();
+    return !context.quota->full_disks().empty() || sizes.in_use_bytes > quota / 8 * 7 ||
+           sizes.file_bytes / 2 > quota;
+  };
+  context_.readers.async_read_for_server(
+      Readers::Kind::lookup, [&context = context_, now, lacks_space](raftkit::error_code stopped) {
+        if (!stopped) context.state_machine.kept_views().tick(now, lacks_space);
+      });
 }
 
 void Services::answer(raftkit::NodeId from,

@@ -56,6 +56,7 @@ class Services {
 
  private:
   void tick();
+  void tick_kept_views(std::chrono::steady_clock::time_point now);
 
   ServiceContext context_;
   watch::Dispatcher dispatcher_;
@@ -74,6 +75,7 @@ class Services {
   HealthService health_;
   Methods methods_;
   boost::asio::steady_timer timer_;
+  std::chrono::steady_clock::time_point next_views_tick_;
   bool is_stopped_ = false;
 };
 

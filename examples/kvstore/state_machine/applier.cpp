@@ -77,23 +77,20 @@ Result<Bytes> Applier::apply(const raftkit::Command& entry) {
   const auto verdict = judge(command, before);
   if (!verdict) return verdict.error();
   if (*verdict != auth::Verdict::allowed) return encode_refusal(to_request_error(*verdict));
-  Meter meter(room_for_response(entry));
+  // A deferred response needs a view in which its history is not compacted.
+  if (command.has_compaction() && next_view_ != nullptr) {
+    if (auto written = commit(before); !written) return written.error();
+  }
+  const std::int64_t revision_before = writer_.revision();
+  Meter meter(deferral_.max_inline_bytes);
   auto result = dispatch(command, entry.id, meter);
   const bool is_refused = result && is_refusal(*result);
   is_refused ? writer_.rollback() : writer_.end_revision();
   if (writer_.take_has_spoiled_response() && result && !is_refused)
     return encode_refusal(RequestError::damaged_response);
-  if (!result || is_refused) return result;
-  if (meter.omitted_bytes() > 0) return encode_refusal(RequestError::omitted_response);
-  result_bytes_ += result->size();
-  return result;
-}
-
-std::size_t Applier::room_for_response(const raftkit::Command& entry) const {
-  constexpr std::size_t always = std::size_t{32} << 10;
-  if (awaited_ == nullptr) return kNoLimit;
-  if (!awaited_->contains(entry.payload)) return 0;
-  return always + awaited_->max_bytes() - std::min(awaited_->max_bytes(), result_bytes_);
+  if (!result || is_refused || meter.omitted_bytes() == 0) return result;
+  if (next_view_ == nullptr) next_view_ = std::make_shared<mvcc::KeptView>();
+  return deferral_.responses.add({entry.payload, *std::move(result), revision_before, next_view_});
 }
 
 Result<auth::Verdict> Applier::judge(const Command& command, std::uint64_t before) {
@@ -261,7 +258,12 @@ Result<void> Applier::carry_out_deletions_under(const etcdserverpb::TxnRequest& 
 }
 
 Result<void> Applier::commit(std::uint64_t applied) {
-  return store_.commit(writer_, applied);
+  auto written = store_.commit(writer_, applied);
+  if (written && next_view_ != nullptr) {
+    const auto view = store_.view();
+    deferral_.views.keep(std::exchange(next_view_, nullptr), view, view->compacted());
+  }
+  return written;
 }
 
 }  // namespace kvstore

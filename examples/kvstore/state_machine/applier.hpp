@@ -11,6 +11,7 @@
 #include "auth/rights.hpp"
 #include "mvcc/store.hpp"
 #include "proto/kvstore.pb.h"
+#include "state_machine/deferred_responses.hpp"
 #include "state_machine/lease_commands.hpp"
 #include "state_machine/operation_counts.hpp"
 #include "state_machine/reads.hpp"
@@ -20,11 +21,18 @@ namespace kvstore {
 /// Applies the commands of one batch to a store, deterministically. Owner: one thread at a time.
 class Applier {
  public:
-  /// All must outlive it. `awaited` is null on a member without a memory limit.
-  Applier(mvcc::Store& store, OperationCounts& counts, const AwaitedResponses* awaited)
+  /// Where responses go whose keys take more than `max_inline_bytes`, as Meter::cost_of() counts.
+  struct Deferral {
+    std::size_t max_inline_bytes;
+    DeferredResponses& responses;
+    mvcc::KeptViews& views;
+  };
+
+  /// All must outlive it.
+  Applier(mvcc::Store& store, OperationCounts& counts, const Deferral& deferral)
       : store_(store),
         counts_(counts),
-        awaited_(awaited),
+        deferral_(deferral),
         write_lock_(store.lock_for_writing()),
         writer_(store.begin()) {}
 
@@ -49,7 +57,6 @@ class Applier {
   [[nodiscard]] raftkit::Result<raftkit::Bytes> dispatch(const Command& command,
                                                          const raftkit::EntryId& entry,
                                                          Meter& meter);
-  [[nodiscard]] std::size_t room_for_response(const raftkit::Command& entry) const;
   [[nodiscard]] raftkit::Result<etcdserverpb::PutResponse> put(
       const etcdserverpb::PutRequest& request, const Limits& limits);
   [[nodiscard]] raftkit::Result<etcdserverpb::TxnResponse> transact(
@@ -73,8 +80,8 @@ class Applier {
 
   mvcc::Store& store_;
   OperationCounts& counts_;
-  const AwaitedResponses* awaited_;
-  std::size_t result_bytes_ = 0;  // of this batch so far
+  const Deferral deferral_;
+  std::shared_ptr<mvcc::KeptView> next_view_;  // of the deferred responses since the last commit
   mvcc::PriorityMutex::Lock write_lock_;
   mvcc::Writer writer_;
   LeaseCommands leases_{writer_};

@@ -70,7 +70,7 @@ void KvStateMachine::give_up(const raftkit::Error& error) const {
 void KvStateMachine::apply(std::span<const raftkit::Command> commands,
                            EntryId last,
                            std::span<Bytes> results) {
-  Applier applier(*store_, operation_counts_, awaited_.get());
+  Applier applier(*store_, operation_counts_, {max_inline_bytes_, *deferred_, kept_views_});
   for (std::size_t i = 0; i < commands.size(); ++i) {
     auto result = applier.apply(commands[i]);
     if (!result) give_up(result.error());

@@ -12,8 +12,9 @@
 
 #include "mvcc/hash/hasher.hpp"
 #include "mvcc/store.hpp"
+#include "state_machine/deferred_responses.hpp"
 #include "state_machine/lease_observer.hpp"
-#include "state_machine/meter.hpp"
+#include "state_machine/limits.hpp"
 #include "state_machine/operation_counts.hpp"
 
 namespace kvstore {
@@ -36,12 +37,11 @@ class KvStateMachine final : public raftkit::StateMachine {
   /// Whether NodeStatus::health says that the state must not be served. It is cheaper than that.
   [[nodiscard]] bool is_withdrawn() const { return is_withdrawn_; }
   void set_withdrawn(bool is_withdrawn) { is_withdrawn_ = is_withdrawn; }
-  /// Limits the memory for the responses of a batch of commands. Call it before the node starts.
-  void limit_responses(std::size_t bytes) { awaited_ = std::make_shared<AwaitedResponses>(bytes); }
-  /// Returns null unless limit_responses() was called.
-  [[nodiscard]] const std::shared_ptr<AwaitedResponses>& awaited_responses() const {
-    return awaited_;
-  }
+  /// Defers each response whose keys take more than `bytes`, as Meter::cost_of() counts. Call it
+  /// before the node starts.
+  void defer_responses_above(std::size_t bytes) { max_inline_bytes_ = bytes; }
+  [[nodiscard]] DeferredResponses& deferred_responses() { return *deferred_; }
+  [[nodiscard]] mvcc::KeptViews& kept_views() { return kept_views_; }
   /// There was nothing in the directory.
   [[nodiscard]] bool is_new() const { return store_->is_new(); }
   /// What was applied last; later changes do not disturb it.
@@ -121,7 +121,9 @@ class KvStateMachine final : public raftkit::StateMachine {
   std::unique_ptr<mvcc::Store> store_;
   mvcc::Hasher hasher_;  // after store_, whose views it reads
   OperationCounts operation_counts_;
-  std::shared_ptr<AwaitedResponses> awaited_;
+  std::size_t max_inline_bytes_ = kNoLimit;
+  std::shared_ptr<DeferredResponses> deferred_ = std::make_shared<DeferredResponses>();
+  mvcc::KeptViews kept_views_{[this] { return view(); }};
   std::optional<raftkit::Error> damage_at_open_;
   std::atomic<bool> is_withdrawn_ = false;
   mutable std::mutex mutex_;  // guards lease_observer_

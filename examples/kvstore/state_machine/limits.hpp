@@ -22,8 +22,9 @@ struct Limits {
 };
 
 inline constexpr std::size_t kNoLimit = std::numeric_limits<std::size_t>::max();
-/// This limit also applies to read-only requests. Protobuf cannot encode more than 2 GiB.
 inline constexpr std::size_t kMaxResponseBytes = std::size_t{1} << 30;
+/// The limit on the keys and events in a streamed response. Protobuf cannot decode more than 2 GiB.
+inline constexpr std::size_t kMaxMessageBytes = (std::size_t{2} << 30) - (std::size_t{1} << 20);
 
 /// Returns the limits of a command that was proposed at `level`, which Command.limits records.
 [[nodiscard]] constexpr Limits limits_of(Level level) {

@@ -25,6 +25,10 @@ class OperationCounts {
     }
   }
 
+  /// For streamed responses.
+  void add_ranges(std::uint64_t count) { ranges_ += count; }
+  void add_transaction() { ++transactions_; }
+
   [[nodiscard]] std::uint64_t ranges() const { return ranges_; }
   [[nodiscard]] std::uint64_t puts() const { return puts_; }
   [[nodiscard]] std::uint64_t deletions() const { return deletions_; }

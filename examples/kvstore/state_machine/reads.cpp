@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "state_machine/compare.hpp"
+#include "state_machine/field_encoding.hpp"
 #include "state_machine/ranges.hpp"
 #include "state_machine/request_error.hpp"
 
@@ -15,7 +16,6 @@ using etcdserverpb::RangeRequest;
 using etcdserverpb::RangeResponse;
 using etcdserverpb::RequestOp;
 using etcdserverpb::TxnRequest;
-using etcdserverpb::TxnResponse;
 using mvcc::KeyValueView;
 using raftkit::Result;
 
@@ -24,6 +24,8 @@ namespace {
 bool is_within(std::int64_t number, std::int64_t least, std::int64_t most) {
   return (least == 0 || number >= least) && (most == 0 || number <= most);
 }
+
+}  // namespace
 
 bool passes_filters(const RangeRequest& request, const mvcc::VersionInfo& info) {
   return is_within(info.mod_revision, request.min_mod_revision(), request.max_mod_revision()) &&
@@ -58,22 +60,13 @@ bool comes_before(const RangeRequest& request,
   }
 }
 
-KeyValueView as_requested(const RangeRequest& request, const KeyValueView& version) {
-  return request.keys_only() ? KeyValueView{version.key, version.info, {}} : version;
-}
+namespace {
 
 /// Takes keys in order and keeps what the request wants to see.
 class Collector {
  public:
-  Collector(const Reader& reader,
-            const RangeRequest& request,
-            const Limits& limits,
-            RangeEncoder* encoder)
-      : reader_(reader),
-        request_(request),
-        limits_(limits),
-        encoder_(encoder),
-        is_sorted_(is_sorted(request)) {}
+  Collector(const Reader& reader, const RangeRequest& request, const Limits& limits)
+      : reader_(reader), request_(request), limits_(limits), is_sorted_(is_sorted(request)) {}
 
   RangeResponse response;
 
@@ -122,7 +115,6 @@ class Collector {
 
   bool show(const KeyValueView& version) {
     const KeyValueView shown = as_requested(request_, version);
-    if (encoder_ != nullptr) return succeeds(encoder_->add(shown));
     return !make_room(limits_, shown) || succeeds(load_to(reader_, shown, *response.add_kvs()));
   }
 
@@ -152,7 +144,6 @@ class Collector {
   const Reader& reader_;
   const RangeRequest& request_;
   const Limits& limits_;
-  RangeEncoder* encoder_;
   Meter unlimited_;
   bool is_sorted_;
   std::deque<mvcc::KeyValue> candidates_;
@@ -173,22 +164,25 @@ Result<void> append_branches(const Reader& reader, const TxnRequest& request, Br
   return {};
 }
 
-ViewReader metered(const mvcc::View& view, Meter* meter) {
-  return meter == nullptr ? ViewReader(view) : ViewReader(view, [meter] { meter->visit(); });
+}  // namespace
+
+Result<std::int64_t> revision_to_read(const Reader& reader, const RangeRequest& request) {
+  if (request.revision() > reader.revision()) return make_error(RequestError::future_revision);
+  const std::int64_t revision = request.revision() <= 0 ? reader.revision() : request.revision();
+  if (revision < reader.compacted()) return make_error(RequestError::compacted);
+  return revision;
 }
 
-Result<RangeResponse> find_range(const Reader& reader,
-                                 const RangeRequest& request,
-                                 const Limits& limits,
-                                 RangeEncoder* encoder) {
-  const std::int64_t current = reader.revision();
-  if (request.revision() > current) return make_error(RequestError::future_revision);
-  const std::int64_t revision = request.revision() <= 0 ? current : request.revision();
-  if (revision < reader.compacted()) return make_error(RequestError::compacted);
+Result<RangeResponse> range(const Reader& reader,
+                            const RangeRequest& request,
+                            const Limits& limits) {
+  const auto readable = revision_to_read(reader, request);
+  if (!readable) return readable.error();
+  const std::int64_t revision = *readable;
 
-  Collector collector(reader, request, limits, encoder);
+  Collector collector(reader, request, limits);
   RangeResponse& response = collector.response;
-  response.mutable_header()->set_revision(current);
+  response.mutable_header()->set_revision(reader.revision());
   if (request.range_end().empty()) {
     const auto found = reader.get(request.key(), revision);
     if (!found) return found.error();
@@ -209,8 +203,6 @@ Result<RangeResponse> find_range(const Reader& reader,
   return std::move(collector).finish();
 }
 
-}  // namespace
-
 bool make_room(const Limits& limits, const KeyValueView& version) {
   if (limits.meter == nullptr) return true;
   limits.meter->take(Meter::cost_of(version));
@@ -226,12 +218,6 @@ void copy_to(const KeyValueView& from, mvccpb::KeyValue& to) {
   to.set_version(from.info.version);
   to.set_value(from.value.data(), from.value.size());
   to.set_lease(from.info.lease);
-}
-
-Result<RangeResponse> range(const Reader& reader,
-                            const RangeRequest& request,
-                            const Limits& limits) {
-  return find_range(reader, request, limits, nullptr);
 }
 
 bool is_point_read(const RangeRequest& request) {
@@ -263,34 +249,8 @@ Result<Branches> choose_branches(const Reader& reader, const TxnRequest& request
   return branches;
 }
 
-Result<RangeResponse> evaluate(const mvcc::View& view,
-                               const RangeRequest& request,
-                               Meter* meter,
-                               RangeEncoder* encoder) {
-  Limits limits = limits_of(Level::first_release);
-  limits.meter = meter;
-  return find_range(metered(view, meter), request, limits, encoder);
-}
-
-Result<TxnResponse> evaluate(const mvcc::View& view, const TxnRequest& request, Meter* meter) {
-  const ViewReader reader = metered(view, meter);
-  Limits limits = limits_of(Level::first_release);
-  limits.meter = meter;
-  const auto branches = choose_branches(reader, request);
-  if (!branches) return branches.error();
-  TxnResponse response;
-  response.set_succeeded(branches->front());
-  response.mutable_header()->set_revision(view.revision());
-  for (const RequestOp& operation : branches->front() ? request.success() : request.failure()) {
-    if (auto allowed = check_revision(reader, operation.request_range()); !allowed)
-      return allowed.error();
-    auto answer = range(reader, operation.request_range(), limits);
-    if (!answer) return std::move(answer).error();
-    for (const mvccpb::KeyValue& each : answer->kvs())
-      limits.response_bytes -= each.key().size() + each.value().size();
-    response.add_responses()->mutable_response_range()->Swap(&*answer);
-  }
-  return response;
+Result<RangeResponse> evaluate(const mvcc::View& view, const RangeRequest& request) {
+  return range(ViewReader(view), request, limits_of(Level::first_release));
 }
 
 }  // namespace kvstore

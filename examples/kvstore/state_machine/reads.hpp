@@ -9,22 +9,15 @@
 #include "mvcc/view.hpp"
 #include "proto/rpc.pb.h"
 #include "state_machine/limits.hpp"
-#include "state_machine/range_encoding.hpp"
+#include "state_machine/meter.hpp"
 #include "state_machine/reader.hpp"
 
 namespace kvstore {
 
 /// Errors: RequestError compacted, future_revision, response_too_large · io_error · corrupt_data.
-/// The header holds the revision and nothing else. With an `encoder`, the keys go there instead of
-/// into the response.
+/// The header holds the revision and nothing else. Clients get streamed responses instead.
 [[nodiscard]] raftkit::Result<etcdserverpb::RangeResponse> evaluate(
-    const mvcc::View& view,
-    const etcdserverpb::RangeRequest& request,
-    Meter* meter = nullptr,
-    RangeEncoder* encoder = nullptr);
-/// The same for a transaction that is_read_only().
-[[nodiscard]] raftkit::Result<etcdserverpb::TxnResponse> evaluate(
-    const mvcc::View& view, const etcdserverpb::TxnRequest& request, Meter* meter = nullptr);
+    const mvcc::View& view, const etcdserverpb::RangeRequest& request);
 
 /// Whether it asks what one key is now.
 [[nodiscard]] bool is_point_read(const etcdserverpb::RangeRequest& request);
@@ -34,7 +27,23 @@ namespace kvstore {
     const std::optional<mvcc::KeyValue>& found,
     std::int64_t revision);
 
-// What the above and requests that write have in common.
+// What the above, streamed responses and requests that write have in common.
+
+/// Errors: compacted, future_revision.
+[[nodiscard]] raftkit::Result<std::int64_t> revision_to_read(
+    const Reader& reader, const etcdserverpb::RangeRequest& request);
+[[nodiscard]] bool passes_filters(const etcdserverpb::RangeRequest& request,
+                                  const mvcc::VersionInfo& info);
+/// Whether the request wants another order than that of the store.
+[[nodiscard]] bool is_sorted(const etcdserverpb::RangeRequest& request);
+[[nodiscard]] bool comes_before(const etcdserverpb::RangeRequest& request,
+                                const mvcc::KeyValueView& first,
+                                const mvcc::KeyValueView& second);
+/// Leaves out the value if the request wants only keys.
+[[nodiscard]] inline mvcc::KeyValueView as_requested(const etcdserverpb::RangeRequest& request,
+                                                     const mvcc::KeyValueView& version) {
+  return request.keys_only() ? mvcc::KeyValueView{version.key, version.info, {}} : version;
+}
 
 [[nodiscard]] raftkit::Result<etcdserverpb::RangeResponse> range(
     const Reader& reader, const etcdserverpb::RangeRequest& request, const Limits& limits);

@@ -50,7 +50,7 @@ enum class RequestError : std::uint8_t {
   rollback_with_auth = 36,
 
   damaged_response = 37,  ///< not a refusal: the command has taken effect
-  omitted_response = 38,  ///< the same, for a response that exceeded this member's memory
+  omitted_response = 38,  ///< the same, for a response that was deferred
 };
 
 [[nodiscard]] raftkit::Error make_error(RequestError error);

@@ -12,21 +12,15 @@ namespace {
 
 constexpr std::size_t kMaxTogether = 1000;
 constexpr std::size_t kBatchBytes = std::size_t{256} << 10;
-// The batch size while unread history exceeds DispatcherOptions::held_history_bytes.
-constexpr std::size_t kSmallBatchBytes = std::size_t{16} << 10;
-
-// The memory for a revision meanwhile. It is enough for the largest value and its previous one.
-constexpr std::size_t kSmallRevisionBytes = std::size_t{8} << 20;
 
 raftkit::Result<void> read_batch(const History& history,
                                  std::vector<LaggingWatcher>& lagging,
-                                 bool is_short_of_room,
-                                 std::optional<std::size_t> max_memory,
-                                 ResponseBuilder& builder) try {
-  if (max_memory && is_short_of_room) max_memory = std::min(*max_memory / 2, kSmallRevisionBytes);
-  HistoryBatch batch(history, lagging, is_short_of_room ? kSmallBatchBytes : kBatchBytes);
-  auto read = batch.read(max_memory);
-  if (read) batch.build_responses(builder);
+                                 const HistoryBatch::Sizes& sizes,
+                                 ResponseBuilder& builder,
+                                 mvcc::KeptViews& views) try {
+  HistoryBatch batch(history, lagging, sizes);
+  auto read = batch.read();
+  if (read) batch.build_responses(builder, views);
   return read;
 } catch (const std::bad_alloc&) {
   return raftkit::Errc::out_of_space;
@@ -50,16 +44,19 @@ void Registry::read() {
                     history_bytes_);
   }
   const Outbox::Admission admission = admission_now();
-  const bool is_short_of_room = admission != Outbox::Admission::unless_full;
+  const std::size_t max_bytes = max_loaded_bytes();
   const auto has_read =
-      read_batch(history, lagging, is_short_of_room, options_.max_revision_bytes, *builder);
+      read_batch(history,
+                 lagging,
+                 {std::min(max_bytes, kBatchBytes), max_bytes, options_.max_sorted_bytes},
+                 *builder,
+                 machine_.kept_views());
   history = {};  // end() promises that the store may be closed
   {
     const Lock lock(*this);
     reading_ = Reading::none;
     if (!is_ended_) {
-      has_read ? deliver_batch(lagging, admission)
-               : handle_failed_read(lagging, has_read.error(), is_short_of_room);
+      has_read ? deliver_batch(lagging, admission) : handle_failed_read(lagging, has_read.error());
       release_history();
     }
     can_end_.notify_all();
@@ -132,8 +129,7 @@ void Registry::make_live(const std::vector<Watcher*>& watchers) {
 /// After a failed read, the watchers are retried one by one. Only a watcher whose own read fails is
 /// canceled.
 void Registry::handle_failed_read(const std::vector<LaggingWatcher>& lagging,
-                                  const raftkit::Error& error,
-                                  bool was_short_of_room) {
+                                  const raftkit::Error& error) {
   const bool lacks_memory = error == raftkit::Errc::overloaded;
   if (lagging.size() > 1) rounds_alone_ = lagging.size();
   for (const LaggingWatcher& each : lagging) {
@@ -143,19 +139,15 @@ void Registry::handle_failed_read(const std::vector<LaggingWatcher>& lagging,
       resume_from(watcher, watcher.next);
       continue;
     }
-    if (lacks_memory && was_short_of_room) {
-      postponed_.insert(&watcher.stream);
-      wait_for_room(watcher, watcher.next);
-      continue;
-    }
+    if (lacks_memory) options_.on_refusal("the keys of a deletion that a watcher must sort");
     etcdserverpb::WatchResponse response;
     *response.mutable_header() = header(revision_);
     response.set_watch_id(watcher.id);
     response.set_canceled(true);
     response.set_cancel_reason(
         lacks_memory
-            ? "kvstore: the events of one revision do not fit into this member's memory limit; "
-              "list the keys again, watch without previous values, or raise the limit"
+            ? "kvstore: too many keys of a large deletion were written again at once to sort its "
+              "events within this member's memory limit; list the keys again"
             : "mvcc: the history cannot be read");
     send_response(watcher.stream, response);
     remove(watcher);
@@ -163,32 +155,15 @@ void Registry::handle_failed_read(const std::vector<LaggingWatcher>& lagging,
 }
 
 Outbox::Admission Registry::admission_now() const {
-  const std::size_t held = *history_bytes_;
-  if (held < options_.held_history_bytes) return Outbox::Admission::unless_full;
-  const bool is_far_above = options_.max_revision_bytes && held / 2 >= options_.held_history_bytes;
-  return is_far_above ? Outbox::Admission::only_if_empty_and_small
-                      : Outbox::Admission::only_if_empty;
+  return *history_bytes_ < options_.held_history_bytes ? Outbox::Admission::unless_full
+                                                       : Outbox::Admission::only_if_empty;
 }
 
-void Registry::resume_postponed() {
-  if (postponed_.empty()) return;
-  if (admission_now() != Outbox::Admission::unless_full) return find_overdue_streams();
-  for (StreamState* each : std::exchange(postponed_, {}))
-    resume_waiting(*each);
-}
-
-/// Otherwise one frozen client could keep the watchers of all others from a large revision for
-/// ever.
-void Registry::find_overdue_streams() {
-  for (StreamState* stream : streams_) {
-    const auto position = stream->outbox.position_if_busy();
-    if (!position || stream->owner == Owner::server) continue;
-    if (!stream->read_due || stream->read_due->first != *position)
-      stream->read_due.emplace(*position, deadline_to_read(*stream));
-    if (elapsed_ < stream->read_due->second || stream->is_overdue.exchange(true)) continue;
-    stream->outbox.alert();
-    ready_.push_back(stream->shared_from_this());
-  }
+/// Large events may use only half of the memory, so that they do not slow down the small ones.
+std::size_t Registry::max_loaded_bytes() const {
+  const std::size_t half = options_.held_history_bytes / 2;
+  const std::size_t free = half - std::min<std::size_t>(half, *history_bytes_);
+  return std::max(options_.small_message_bytes, free / 4);
 }
 
 }  // namespace kvstore::watch

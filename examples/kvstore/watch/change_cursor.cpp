@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "mvcc/cursors.hpp"
 #include "mvcc/leases.hpp"
@@ -41,10 +42,33 @@ std::vector<KeyRange> union_of(std::vector<KeyRange> ranges) {
   return united;
 }
 
+/// The numbers of the changes of a large deletion that are in key order so far.
+class NumberStack {
+ public:
+  [[nodiscard]] bool is_empty() const { return runs_.empty(); }
+  [[nodiscard]] std::uint32_t top() const { return runs_.back().second; }
+  void push(std::uint32_t number) {
+    if (runs_.empty() || top() + 1 != number) runs_.emplace_back(number, number);
+    runs_.back().second = number;
+  }
+  void pop() {
+    if (runs_.back().first == runs_.back().second--) runs_.pop_back();
+  }
+
+ private:
+  std::vector<std::pair<std::uint32_t, std::uint32_t>> runs_;  // each from its first to its last
+};
+
 }  // namespace
 
-ChangeCursor::ChangeCursor(const View& view, std::int64_t begin, std::vector<KeyRange> wanted)
-    : view_(view), wanted_(union_of(std::move(wanted))), stored_(view.raw()) {
+ChangeCursor::ChangeCursor(const View& view,
+                           std::int64_t begin,
+                           std::vector<KeyRange> wanted,
+                           mvcc::Pace pace)
+    : view_(view),
+      wanted_(union_of(std::move(wanted))),
+      pace_(pace ? std::move(pace) : [] {}),
+      stored_(view.raw()) {
   stored_->Seek(mvcc::change_key(begin, 0));
   const Deletions& deletions = view.position().deletions;
   deletion_ = std::find_if(deletions.begin(), deletions.end(), [&](const Deletion& each) {
@@ -61,88 +85,166 @@ Result<std::optional<std::int64_t>> ChangeCursor::revision() const {
 }
 
 Result<void> ChangeCursor::read(std::int64_t revision, const Visit& visit) {
-  std::uint32_t expected = 0;  // any other number begins a section: see first_of_large_deletion()
-  bool is_of_large_deletion = false;
-  for (;;) {
-    const auto stored = stored_number(revision);
-    const bool is_unmoved = deletion_ != view_.position().deletions.end() &&
-                            deletion_->revision == revision &&
-                            (!stored || deletion_->next_change <= *stored);
-    if (!is_unmoved && !stored) break;
-    const std::uint32_t number = is_unmoved ? deletion_->next_change : *stored;
-    if (number != expected) {
-      if (auto shown = show_collected(visit); !shown) return shown;
-      is_of_large_deletion = mvcc::begins_large_deletion(number);
-    }
-    // The keys that are not moved yet are the last of their section.
-    expected = is_unmoved ? 0 : number + 1;
-    auto done =
-        is_unmoved ? collect_unmoved(*deletion_++) : read_stored(is_of_large_deletion, visit);
-    if (!done) return done;
-  }
-  if (!stored_->status().ok()) return view_.database().error(stored_->status());
-  return show_collected(visit);
+  revision_ = revision;
+  number_ = 0;
+  has_large_deletion_ = false;
+  return read_rest(visit);
 }
 
-std::optional<std::uint32_t> ChangeCursor::stored_number(std::int64_t revision) const {
-  if (!stored_->Valid() || mvcc::main_of_change(mvcc::view(stored_->key())) != revision)
+Result<void> ChangeCursor::read_from(std::int64_t revision, const Place& from, const Visit& visit) {
+  revision_ = revision;
+  number_ = from.number;
+  if (number_ > 0) stored_->Seek(mvcc::change_key(revision, number_));
+  while (number_ > 0 && pending_up_to(number_ - 1) != nullptr)
+    ++deletion_;
+  current_ = from.deletion;
+  if (current_ != nullptr) {
+    if (auto read = read_large_deletion(from.key, visit); !read) return read;
+  }
+  return read_rest(visit);
+}
+
+Result<void> ChangeCursor::read_rest(const Visit& visit) {
+  while (!is_stopped_) {
+    const auto stored = stored_number();
+    const Deletion* const pending = pending_up_to(stored);
+    if (pending == nullptr && !stored) break;
+    const std::uint32_t number = pending != nullptr ? pending->next_change : *stored;
+    // A gap begins a section: see first_of_large_deletion().
+    const bool follows_gap = std::exchange(number_, number) != number;
+    if (pending != nullptr || (follows_gap && mvcc::begins_large_deletion(number))) {
+      auto surveyed = survey();
+      if (!surveyed) return surveyed.error();
+      current_ = *std::move(surveyed);
+      if (auto read = read_large_deletion({}, visit); !read) return read;
+      continue;
+    }
+    pace_();
+    const auto change = decode(mvcc::view(stored_->value()));
+    if (!change) return change.error();
+    if (auto visited = visit(*change); !visited) return visited;
+    stored_->Next();
+    ++number_;
+  }
+  if (!stored_->status().ok()) return view_.database().error(stored_->status());
+  return {};
+}
+
+std::optional<std::uint32_t> ChangeCursor::stored_number() const {
+  if (!stored_->Valid() || mvcc::main_of_change(mvcc::view(stored_->key())) != revision_)
     return std::nullopt;
   const std::string_view key = mvcc::view(stored_->key());
   return static_cast<std::uint32_t>(
       mvcc::decode_number(key.substr(1 + mvcc::kNumberBytes)).value_or(0));
 }
 
-Result<void> ChangeCursor::read_stored(bool is_of_large_deletion, const Visit& visit) {
-  const auto change = mvcc::decode_change(mvcc::view(stored_->value()));
+Result<Change> ChangeCursor::decode(std::string_view record) const {
+  const auto change = mvcc::decode_change(record);
   if (!change) return view_.database().corruption("the record of a change is damaged");
-  Result<void> outcome;
-  if (!is_of_large_deletion || change->kind != Change::Kind::erase) {
-    outcome = visit(*change);
-  } else if (is_wanted(change->key)) {
-    collected_.emplace_back(change->key, change->previous);
+  return *change;
+}
+
+const Deletion* ChangeCursor::pending_up_to(std::optional<std::uint32_t> number) const {
+  const bool is_next = deletion_ != view_.position().deletions.end() &&
+                       deletion_->revision == revision_ &&
+                       (!number || deletion_->next_change <= *number);
+  return is_next ? &*deletion_ : nullptr;
+}
+
+Result<std::shared_ptr<const ChangeCursor::LargeDeletion>> ChangeCursor::survey() {
+  constexpr std::size_t bytes_of_a_node = 96;
+  auto deletion = std::make_shared<LargeDeletion>();
+  NumberStack in_order;
+  std::string last_key;  // of its top
+  std::size_t bytes = 0;
+  const auto set_aside_from = [&](std::string_view key) -> Result<void> {
+    for (; !in_order.is_empty() && last_key >= key; in_order.pop()) {
+      const auto record =
+          view_.database().get(mvcc::change_key(revision_, in_order.top()), view_.snapshot());
+      const auto change =
+          record ? decode(*record ? std::string_view(**record) : "") : record.error();
+      if (!change) return change.error();
+      if (change->key < key) break;
+      if (!is_wanted(change->key)) continue;
+      deletion->early.emplace(change->key, change->previous);
+      bytes += bytes_of_a_node + change->key.size();
+      if (bytes > max_bytes_) return raftkit::Errc::overloaded;
+    }
+    return {};
+  };
+  for (deletion->end = number_; stored_number() == deletion->end; stored_->Next()) {
+    pace_();
+    const auto change = decode(mvcc::view(stored_->value()));
+    if (!change) return change.error();
+    if (change->kind != Change::Kind::erase) break;
+    if (auto sorted = set_aside_from(change->key); !sorted) return sorted.error();
+    in_order.push(deletion->end++);
+    last_key = change->key;
   }
-  stored_->Next();
+  if (!stored_->status().ok()) return view_.database().error(stored_->status());
+  deletion->pending = pending_up_to(deletion->end);
+  if (deletion->pending != nullptr) {
+    if (auto sorted = set_aside_from(deletion->pending->begin); !sorted) return sorted.error();
+  }
+  stored_->Seek(mvcc::change_key(revision_, number_));
+  return std::shared_ptr<const LargeDeletion>(std::move(deletion));
+}
+
+Result<void> ChangeCursor::read_large_deletion(std::string_view first_key, const Visit& visit) {
+  has_large_deletion_ = true;
+  const LargeDeletion& deletion = *current_;
+  Result<void> outcome;
+  const auto goes_on = [&] { return outcome && !is_stopped_; };
+  auto early = deletion.early.lower_bound(first_key);
+  const auto show_early_before = [&](std::optional<std::string_view> key) {
+    for (; goes_on() && early != deletion.early.end() && (!key || early->first < *key); ++early)
+      outcome = visit({Change::Kind::erase, early->second, early->first});
+  };
+  const VisitKey show = [&](std::string_view key, std::int64_t previous) {
+    show_early_before(key);
+    if (goes_on()) outcome = visit({Change::Kind::erase, previous, key});
+    return goes_on();
+  };
+  for (; goes_on() && number_ < deletion.end && stored_->Valid(); ++number_, stored_->Next()) {
+    pace_();
+    const auto change = decode(mvcc::view(stored_->value()));
+    if (!change) return change.error();
+    if (is_wanted(change->key) && !deletion.early.contains(change->key))
+      show(change->key, change->previous);
+  }
+  if (!stored_->status().ok()) return view_.database().error(stored_->status());
+  if (deletion.pending != nullptr) {
+    const KeyRange whole = deletion.pending->range();
+    for (const KeyRange& each : wanted_) {
+      const KeyRange common = {std::max({each.begin, whole.begin, first_key}),
+                               ends_before(each, whole) ? each.end : whole.end};
+      if (!goes_on() || !common.is_before_end(common.begin)) continue;
+      if (auto read = read_unmoved(common, show); !read) return read;
+    }
+    ++deletion_;
+  }
+  show_early_before(std::nullopt);
+  current_.reset();
   return outcome;
 }
 
-Result<void> ChangeCursor::collect_unmoved(const Deletion& deletion) {
-  const KeyRange whole = deletion.range();
-  for (const KeyRange& each : wanted_) {
-    const KeyRange common = {std::max(each.begin, whole.begin),
-                             ends_before(each, whole) ? each.end : whole.end};
-    if (!common.is_before_end(common.begin)) continue;
-    if (auto collected = collect_unmoved(deletion, common); !collected) return collected;
-  }
-  return {};
-}
-
-Result<void> ChangeCursor::collect_unmoved(const Deletion& deletion, const KeyRange& range) {
-  const auto collect = [&](const KeyValueView& version) {
-    if (find_deletion(view_.position().deletions, version) == &deletion)
-      collected_.emplace_back(version.key, version.info.mod_revision);
+Result<void> ChangeCursor::read_unmoved(const KeyRange& range, const VisitKey& visit) const {
+  const Deletion* const deletion = current_->pending;
+  const auto show = [&](const KeyValueView& version) {
+    pace_();
+    return find_deletion(view_.position().deletions, version) != deletion ||
+           visit(version.key, version.info.mod_revision);
   };
-  if (deletion.lease != 0) {
-    const AttachedRange keys = {deletion.lease, range.begin};
+  if (deletion->lease != 0) {
+    const AttachedRange keys = {deletion->lease, range.begin};
     return scan_attached(view_.database(), view_.snapshot(), keys, [&](const Attached& attached) {
-      if (!range.is_before_end(attached.key)) return false;
-      collect(attached.version());
-      return true;
+      return range.is_before_end(attached.key) && show(attached.version());
     });
   }
   PresentCursor present(view_.database(), view_.snapshot(), range);
-  for (; !present.at_end(); present.next())
-    collect(present.now());
+  while (!present.at_end() && show(present.now()))
+    present.next();
   return present.outcome();
-}
-
-Result<void> ChangeCursor::show_collected(const Visit& visit) {
-  auto collected = std::exchange(collected_, {});
-  if (!std::is_sorted(collected.begin(), collected.end()))
-    std::sort(collected.begin(), collected.end());
-  for (const auto& [key, previous] : collected) {
-    if (auto shown = visit({Change::Kind::erase, previous, key}); !shown) return shown;
-  }
-  return {};
 }
 
 bool ChangeCursor::is_wanted(std::string_view key) const {

@@ -21,23 +21,23 @@ void Stream::refuse_watcher(const std::string& reason) {
   registry_->refuse_watcher(*state_, reason);
 }
 
-std::optional<EncodedResponse> Stream::take(EncodedResponse* tail) {
-  constexpr std::size_t worth_sharing = std::size_t{16} << 10;
+std::optional<Stream::Taken> Stream::take() {
+  constexpr std::size_t worth_sharing = std::size_t{4} << 10;
   auto taken = state_->outbox.take();
   if (taken.has_room_again) registry_->resume(*state_);
   if (!taken.message) return {};
-  if (tail == nullptr || (*taken.message)->size() < worth_sharing)
-    return address(*taken.message, taken.watch_id);
-  *tail = address(std::make_shared<std::string>(), taken.watch_id);
-  return std::move(taken.message);
+  Message& message = *taken.message;
+  if (message.bytes->size() < worth_sharing || taken.watch_id == 0)
+    return Taken{address(message.bytes, taken.watch_id), nullptr, std::move(message.large)};
+  return Taken{std::move(message.bytes), address(std::make_shared<std::string>(), taken.watch_id)};
+}
+
+bool Stream::lacks_memory() const {
+  return registry_->admission_now() != Outbox::Admission::unless_full;
 }
 
 bool Stream::has_room() const {
   return state_->outbox.has_room();
-}
-
-bool Stream::is_overdue() const {
-  return state_->is_overdue;
 }
 
 std::size_t Stream::answer_bytes() const {

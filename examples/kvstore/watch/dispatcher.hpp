@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "proto/rpc.pb.h"
 #include "state_machine/kv_state_machine.hpp"
@@ -38,17 +39,20 @@ struct DispatcherOptions {
   /// the queue.
   std::size_t held_bytes_per_stream = std::size_t{1} << 20;
   /// The limit on the events that are queued for all clients together. Above it, the dispatcher
-  /// reads the history in small batches, and delivers events only to streams whose queue is empty.
+  /// delivers events only to streams whose queue is empty. Events for which half of it has no room
+  /// become a LargeRevision, so no watcher waits for the memory of another stream.
   std::size_t held_history_bytes = std::size_t{128} << 20;
+  /// Events up to this size never become a LargeRevision.
+  std::size_t small_message_bytes = std::size_t{16} << 10;
   /// The interval between progress notifications. A value below 100 ms is treated as 100 ms.
   std::chrono::nanoseconds progress_interval = std::chrono::minutes(10);
   /// The memory limit for the watchers of all clients, measured by watcher_bytes(). One stream may
   /// use three quarters of it. The dispatcher refuses watchers beyond the limit.
   std::size_t max_watcher_bytes = std::size_t{128} << 20;
-  /// The memory for the events of one revision. A watcher that needs more is canceled. With a
-  /// value, a large revision also waits while held_history_bytes is exceeded, and any large message
-  /// above twice that limit. Streams that do not read meanwhile become overdue.
-  std::optional<std::size_t> max_revision_bytes = {};
+  /// See ChangeCursor::limit_memory(). A watcher that needs more is canceled.
+  std::size_t max_sorted_bytes = std::size_t{512} << 20;
+  /// Reports such a watcher, under the same rules as `complete`.
+  std::function<void(std::string_view what)> on_refusal = [](std::string_view) {};
 };
 
 /// One Watch call of a client, with any number of watchers. Thread-safe.
@@ -61,18 +65,24 @@ class Stream {
   Stream& operator=(Stream&&) = delete;
   ~Stream();  // calls close()
 
+  struct Taken {
+    EncodedResponse bytes;
+    /// The end of the message, if `bytes` is large and so is not copied for each watcher.
+    EncodedResponse tail = nullptr;
+    /// If set, `bytes` is the head for LargeRevision::messages().
+    std::shared_ptr<const LargeRevision> large = nullptr;
+  };
+
   void receive(const etcdserverpb::WatchRequest& request);
   /// Answers a create request with a refusal, in order with the other responses.
   void refuse_watcher(const std::string& reason);
   /// Returns the next message for the client. If there is none, `on_ready` is called once when a
   /// message arrives. The caller must therefore call take() once after Dispatcher::open().
-  /// With `tail`, a large message is not copied for each watcher, and its end is stored there.
-  [[nodiscard]] std::optional<EncodedResponse> take(EncodedResponse* tail = nullptr);
+  [[nodiscard]] std::optional<Taken> take();
+  /// Whether the unread events of all streams are above their limit.
+  [[nodiscard]] bool lacks_memory() const;
   /// Returns false while held_bytes_per_stream or more bytes are queued for the client.
   [[nodiscard]] bool has_room() const;
-  /// Returns whether the client has stopped reading while other watchers wait for the memory of its
-  /// events. `on_ready` announces that, and the caller must then end the call.
-  [[nodiscard]] bool is_overdue() const;
   /// The size of the queued responses to requests. These are queued even when the queue is full, so
   /// the caller must bound this size.
   [[nodiscard]] std::size_t answer_bytes() const;
@@ -107,8 +117,8 @@ class Dispatcher {
   /// events.
   ~Dispatcher();
 
-  /// Opens a stream. `on_ready` is called only after Stream::take() has returned nothing, or for an
-  /// overdue stream. It is called on any thread, one call at a time, with no lock held.
+  /// Opens a stream. `on_ready` is called only after Stream::take() has returned nothing. It is
+  /// called on any thread, one call at a time, with no lock held.
   [[nodiscard]] std::shared_ptr<Stream> open(std::function<void()> on_ready,
                                              Owner owner = Owner::client);
   /// Sends progress notifications and checks deadlines. Call it every tick_interval().

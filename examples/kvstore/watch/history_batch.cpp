@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "state_machine/field_encoding.hpp"
 #include "watch/change_cursor.hpp"
 
 namespace kvstore::watch {
@@ -14,21 +15,52 @@ using raftkit::Result;
 
 namespace {
 
-// The limit on the events of one revision. Clients cannot decode more than 2 GiB.
-constexpr std::size_t kMaxBytes = std::size_t{1} << 30;
 // The limit on the distinct messages of one batch. The remaining watchers wait for a later batch.
 constexpr std::size_t kMaxBuiltBytes = std::size_t{4} << 20;
 
 }  // namespace
 
+Result<std::optional<mvcc::Event>> find_event(const mvcc::View& view,
+                                              std::int64_t oldest,
+                                              std::int64_t revision,
+                                              const Change& change,
+                                              bool with_previous) {
+  const auto version = [&](std::int64_t written) -> Result<std::optional<mvcc::KeyValue>> {
+    auto found = view.version(change.key, written);
+    // A version that the compacted revision superseded is gone, even if that revision also wrote
+    // it.
+    const bool may_be_gone = revision <= oldest;
+    if (found && !*found && !may_be_gone)
+      return view.database().corruption("a version of a key is missing from the history");
+    return found;
+  };
+  std::optional<mvcc::Event> event(std::in_place);
+  event->now.key = change.key;
+  event->now.info.mod_revision = revision;
+  if (change.kind == Change::Kind::put) {
+    auto now = version(revision);
+    if (!now) return std::move(now).error();
+    if (!*now) return std::optional<mvcc::Event>();
+    event->now = **std::move(now);
+  }
+  // What the compacted revision superseded is gone for clients, even while the view still has it.
+  if (with_previous && change.previous != 0 && revision > oldest) {
+    auto previous = version(change.previous);
+    if (!previous) return std::move(previous).error();
+    event->previous = *std::move(previous);
+  }
+  return event;
+}
+
 HistoryBatch::HistoryBatch(const History& history,
                            std::vector<LaggingWatcher>& lagging,
-                           std::size_t bytes)
-    : view_(*history.view),
+                           const Sizes& sizes)
+    : shared_view_(history.view),
+      view_(*history.view),
       oldest_(history.oldest),
       lagging_(lagging),
       matcher_(index_),
-      wanted_bytes_(bytes),
+      sizes_(sizes),
       begin_(view_.revision() + 1),
       end_(0) {
   for (LaggingWatcher& each : lagging_) {
@@ -40,13 +72,13 @@ HistoryBatch::HistoryBatch(const History& history,
   end_ = begin_;
 }
 
-Result<void> HistoryBatch::read(std::optional<std::size_t> max_memory) {
-  max_memory_ = max_memory;
+Result<void> HistoryBatch::read() {
   std::vector<mvcc::KeyRange> ranges;
   for (const LaggingWatcher& each : lagging_) {
     if (each.subscription->wants_deletions) ranges.push_back(each.subscription->range());
   }
   ChangeCursor changes(view_, begin_, std::move(ranges));
+  changes.limit_memory(sizes_.max_sorted_bytes);
   auto next = changes.revision();
   // Versions of kvstore without watches also removed the changes of the compacted revision, so the
   // watcher would silently miss it. Revisions 0 and 1 have no changes.
@@ -58,10 +90,13 @@ Result<void> HistoryBatch::read(std::optional<std::size_t> max_memory) {
   }
   for (; next && *next; next = changes.revision()) {
     const std::int64_t revision = **next;
-    if (revision >= begin_ + kMaxRevisions || bytes_ >= wanted_bytes_) break;
+    if (revision >= begin_ + kMaxRevisions || bytes_ >= sizes_.wanted_bytes) break;
+    revision_bytes_ = 0;
     auto added =
         changes.read(revision, [&](const Change& change) { return add(revision, change); });
     if (!added) return added;
+    has_large_deletion_ = changes.has_large_deletion();
+    if (large_) break;
   }
   if (!next) return next.error();
   end_ = next->value_or(view_.revision() + 1);
@@ -70,50 +105,42 @@ Result<void> HistoryBatch::read(std::optional<std::size_t> max_memory) {
 
 Result<void> HistoryBatch::add(std::int64_t revision, const Change& change) {
   const bool is_deletion = change.kind == Change::Kind::erase;
+  if (large_) {
+    count(change.key, is_deletion);
+    return {};
+  }
   const Forms forms = matcher_.add(change.key, is_deletion, events_.size());
   if (!forms.with_previous && !forms.without_previous) return {};
-  const auto event = find(revision, change, forms.with_previous);
-  if (!event) return event.error();
-  const bool is_gone = event->is_deletion() && !is_deletion;
-  const EncodedEvent& encoded = events_.emplace_back(*event, is_gone ? Forms() : forms);
+  auto found = find_event(view_, oldest_, revision, change, forms.with_previous);
+  if (!found) return found.error();
+  const bool is_gone = !*found;
+  mvcc::Event event = is_gone ? mvcc::Event() : **std::move(found);
+  event.now.info.mod_revision = revision;
+  revision_bytes_ += sizeof(EncodedEvent) + encoded_size(event.now.view()) +
+                     (event.previous ? encoded_size(event.previous->view()) : 0);
+  if (revision_bytes_ > sizes_.max_revision_bytes) {
+    events_.emplace_back(event, Forms());
+    large_.emplace();
+    matcher_.for_each([&](const auto& node, std::span<const std::uint32_t> events) {
+      const auto earlier = std::ranges::count_if(
+          events, [&](std::uint32_t number) { return events_[number].revision() == revision; });
+      if (earlier > 0) (*large_)[&node] = static_cast<std::uint32_t>(earlier);
+    });
+    return {};
+  }
+  auto loaded = load_value(view_.values(), event.now);
+  if (loaded && event.previous) loaded = load_value(view_.values(), *event.previous);
+  if (!loaded) return loaded;
+  const EncodedEvent& encoded = events_.emplace_back(event, is_gone ? Forms() : forms);
   bytes_ += encoded.bytes(false).size() + encoded.bytes(true).size();
-  if (bytes_ > kMaxBytes) return Error(Errc::out_of_space, "a revision has too many events");
-  // Each event is copied into a message.
-  if (max_memory_ && 2 * bytes_ + events_.capacity() * sizeof(EncodedEvent) > *max_memory_)
-    return Errc::overloaded;
   return {};
 }
 
-Result<mvcc::Event> HistoryBatch::find(std::int64_t revision,
-                                       const Change& change,
-                                       bool with_previous) const {
-  const auto version = [&](std::int64_t written) -> Result<std::optional<mvcc::KeyValue>> {
-    auto found = view_.version(change.key, written);
-    // A version that the compacted revision superseded is gone, even if that revision also wrote
-    // it.
-    const bool may_be_gone = revision <= oldest_;
-    if (found && !*found && !may_be_gone)
-      return view_.database().corruption("a version of a key is missing from the history");
-    if (found && *found) {
-      if (auto loaded = load_value(view_.values(), **found); !loaded) return loaded.error();
-    }
-    return found;
-  };
-  mvcc::Event event;
-  event.now.key = change.key;
-  event.now.info.mod_revision = revision;
-  if (change.kind == Change::Kind::put) {
-    auto now = version(revision);
-    if (!now) return std::move(now).error();
-    if (*now) event.now = **std::move(now);
-  }
-  // What the compacted revision superseded is gone for clients, even while the view still has it.
-  if (with_previous && change.previous != 0 && revision > oldest_) {
-    auto previous = version(change.previous);
-    if (!previous) return std::move(previous).error();
-    event.previous = *std::move(previous);
-  }
-  return event;
+void HistoryBatch::count(std::string_view key, bool is_deletion) {
+  index_.find(key, [&](const auto& node) {
+    if (is_deletion ? node.subscription->wants_deletions : node.subscription->wants_puts)
+      ++(*large_)[&node];
+  });
 }
 
 std::span<const std::uint32_t> HistoryBatch::wanted(const LaggingWatcher& watcher,
@@ -127,7 +154,7 @@ std::span<const std::uint32_t> HistoryBatch::wanted(const LaggingWatcher& watche
   return {first, std::max(first, find(std::min(watcher.end, end_)))};
 }
 
-void HistoryBatch::build_responses(ResponseBuilder& builder) {
+void HistoryBatch::build_responses(ResponseBuilder& builder, mvcc::KeptViews& views) {
   std::vector<const LaggingWatcher*> left;
   matcher_.for_each([&](const auto& node, std::span<const std::uint32_t> events) {
     for (LaggingWatcher* each : node.members) {
@@ -145,6 +172,20 @@ void HistoryBatch::build_responses(ResponseBuilder& builder) {
     if (std::binary_search(left.begin(), left.end(), &each)) continue;
     each.next = std::max(each.next, std::min(each.end, end_));
   }
+  if (large_) add_large_revision(builder, views);
+}
+
+void HistoryBatch::add_large_revision(const ResponseBuilder& builder, mvcc::KeptViews& views) {
+  const std::int64_t oldest = has_large_deletion_ ? mvcc::KeptViews::kIrreplaceable : end_ - 1;
+  for (const auto& [node, events] : *large_) {
+    for (LaggingWatcher* each : node->members) {
+      if (each->next != end_) continue;
+      each->messages.push_back(builder.build(
+          {views.keep(shared_view_, oldest), oldest_, end_, each->subscription}, events));
+    }
+  }
+  for (LaggingWatcher& each : lagging_)
+    each.next += each.next == end_ && each.end > end_ ? 1 : 0;
 }
 
 }  // namespace kvstore::watch

@@ -3,7 +3,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -37,43 +39,60 @@ struct LaggingWatcher {
   std::uint32_t place = 0;  ///< for IntervalIndex
 };
 
+/// Returns the event of `change`, without the values that are in value files. It returns nothing
+/// for a put whose version was compacted away. `oldest` is that of the History.
+[[nodiscard]] raftkit::Result<std::optional<mvcc::Event>> find_event(const mvcc::View& view,
+                                                                     std::int64_t oldest,
+                                                                     std::int64_t revision,
+                                                                     const mvcc::Change& change,
+                                                                     bool with_previous);
+
 /// Serves several lagging watchers with one scan of the changes. Owner: one thread at a time.
 class HistoryBatch {
  public:
   /// The maximum number of revisions in a batch.
   static constexpr std::int64_t kMaxRevisions = 1000;
 
-  /// `history` and `lagging` must outlive the batch. The batch ends with the revision at which its
-  /// events reach `bytes`.
-  HistoryBatch(const History& history, std::vector<LaggingWatcher>& lagging, std::size_t bytes);
+  struct Sizes {
+    /// The batch ends with the revision at which its events reach this size.
+    std::size_t wanted_bytes = 0;
+    /// A revision with more bytes of events is not loaded, and becomes a LargeRevision.
+    std::size_t max_revision_bytes = 0;
+    std::size_t max_sorted_bytes = 0;  ///< for ChangeCursor::limit_memory()
+  };
+
+  /// `history` and `lagging` must outlive the batch.
+  HistoryBatch(const History& history, std::vector<LaggingWatcher>& lagging, const Sizes& sizes);
 
   /// Reads whole revisions, starting at the oldest that a watcher needs.
-  /// Errors: io_error, corrupt_data, not_found (the changes were compacted away), out_of_space (a
-  /// revision has more events than can be sent), overloaded (they need more memory than
-  /// `max_memory`).
-  [[nodiscard]] raftkit::Result<void> read(std::optional<std::size_t> max_memory = {});
+  /// Errors: io_error, corrupt_data, not_found (the changes were compacted away), overloaded (see
+  /// Sizes::max_sorted_bytes).
+  [[nodiscard]] raftkit::Result<void> read();
   /// Fills in `messages` and `next` of the lagging watchers. If the messages grow too large, some
   /// watchers stay unchanged and are served by a later batch.
-  void build_responses(ResponseBuilder& builder);
+  void build_responses(ResponseBuilder& builder, mvcc::KeptViews& views);
 
  private:
   [[nodiscard]] raftkit::Result<void> add(std::int64_t revision, const mvcc::Change& change);
-  /// Loads the event of `change`. A put whose version was compacted away looks like a deletion.
-  [[nodiscard]] raftkit::Result<mvcc::Event> find(std::int64_t revision,
-                                                  const mvcc::Change& change,
-                                                  bool with_previous) const;
+  /// Counts a change of the large revision for each subscription that wants it.
+  void count(std::string_view key, bool is_deletion);
+  void add_large_revision(const ResponseBuilder& builder, mvcc::KeptViews& views);
   [[nodiscard]] std::span<const std::uint32_t> wanted(const LaggingWatcher& watcher,
                                                       std::span<const std::uint32_t> events) const;
 
+  const std::shared_ptr<const mvcc::View>& shared_view_;
   const mvcc::View& view_;
   std::int64_t oldest_;
   std::vector<LaggingWatcher>& lagging_;
   IntervalIndex<LaggingWatcher> index_;
   EventMatcher<LaggingWatcher> matcher_;
   std::vector<EncodedEvent> events_;
-  std::size_t wanted_bytes_;
+  const Sizes sizes_;
   std::size_t bytes_ = 0;
-  std::optional<std::size_t> max_memory_;
+  std::size_t revision_bytes_ = 0;
+  // The revision end_, if it is too large: the number of its events for each subscription.
+  std::optional<std::map<const IntervalIndex<LaggingWatcher>::Node*, std::uint32_t>> large_;
+  bool has_large_deletion_ = false;
   std::int64_t begin_;
   std::int64_t end_;  // all earlier revisions were read
 };

@@ -13,6 +13,12 @@ constexpr std::size_t kKeptItems = 4;
 // The queue is shifted to the front of the vector after at least this many items were taken.
 constexpr std::size_t kManyTaken = 64;
 
+/// A LargeRevision has not been measured yet. It counts as enough to fill the queue, and to give
+/// its client the longest time that a compaction allows.
+std::size_t bytes_of(const Message& message) {
+  return message.large == nullptr ? message.bytes->size() : std::size_t{32} << 20;
+}
+
 }  // namespace
 
 Outbox::Outcome Outbox::offer(const Messages& messages,
@@ -36,7 +42,7 @@ Outbox::Outcome Outbox::push(const Message& message, std::int64_t watch_id) {
 
 void Outbox::add(const Message& message, std::int64_t watch_id) {
   if (is_closed_) return;
-  held_bytes_ += sizeof(Item) + message.bytes->size();
+  held_bytes_ += sizeof(Item) + bytes_of(message);
   events_ += message.events;
   if (message.events == 0) answer_bytes_ += sizeof(Item) + message.bytes->size();
   items_.push_back({message, watch_id});
@@ -65,21 +71,20 @@ Outbox::Taken Outbox::take() {
   Taken taken;
   {
     const std::lock_guard lock(mutex_);
-    ++takes_;
     is_due_ = false;  // the client needs no wake-up any more
     is_awaited_ = is_empty();
     if (is_awaited_) return taken;
     item = std::move(items_[first_]);
-    held_bytes_ -= sizeof(Item) + item.message.bytes->size();
+    held_bytes_ -= sizeof(Item) + bytes_of(item.message);
     events_ -= item.message.events;
     remove_first();
-    last_taken_bytes_ = item.message.bytes->size();
+    last_taken_bytes_ = bytes_of(item.message);
     if (item.message.events == 0) answer_bytes_ -= sizeof(Item) + last_taken_bytes_;
     // Wait until the queue is half empty, because each resumption costs a read of the history.
     taken.has_room_again = wants_room_ && held_bytes_ <= max_held_bytes_ / 2;
     if (taken.has_room_again) wants_room_ = false;
   }
-  taken.message = std::move(item.message.bytes);
+  taken.message = std::move(item.message);
   taken.watch_id = item.watch_id;
   return taken;
 }
@@ -108,16 +113,6 @@ void Outbox::wake() {
     caller_ = std::thread::id();
     caller_.notify_all();
   }
-}
-
-std::optional<std::uint64_t> Outbox::position_if_busy() const {
-  const std::lock_guard lock(mutex_);
-  return is_awaited_ ? std::nullopt : std::optional(takes_);
-}
-
-void Outbox::alert() {
-  const std::lock_guard lock(mutex_);
-  is_due_ = true;
 }
 
 void Outbox::close() {

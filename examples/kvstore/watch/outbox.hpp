@@ -26,8 +26,7 @@ class Outbox {
     queued_first,  ///< the client is waiting: call wake() with no lock held
     refused,       ///< the queue is full; take() reports when it has space again
   };
-  /// The queue treats the last two alike. The caller checks the size.
-  enum class Admission : std::uint8_t { unless_full, only_if_empty, only_if_empty_and_small };
+  enum class Admission : std::uint8_t { unless_full, only_if_empty };
   [[nodiscard]] Outcome offer(const Messages& messages, std::int64_t watch_id, Admission admission);
   /// Like offer(), but queues the message even if the queue is full.
   [[nodiscard]] Outcome push(const Message& message, std::int64_t watch_id);
@@ -36,7 +35,7 @@ class Outbox {
   [[nodiscard]] bool has_room() const;
 
   struct Taken {
-    std::optional<EncodedResponse> message;
+    std::optional<Message> message;
     std::int64_t watch_id = 0;    ///< is not in the message yet, which many watchers may share
     bool has_room_again = false;  ///< set only after a refusal
   };
@@ -44,10 +43,6 @@ class Outbox {
 
   /// Calls `on_ready` if the client is waiting and a message has arrived.
   void wake();
-  /// Returns the number of calls of take() so far, or nothing if the client is waiting for more.
-  [[nodiscard]] std::optional<std::uint64_t> position_if_busy() const;
-  /// Makes the next wake() call `on_ready`, even if the client is not waiting.
-  void alert();
   /// Drops the queued messages. `on_ready` is not called after close() has returned.
   void close();
 
@@ -78,7 +73,6 @@ class Outbox {
   std::size_t held_bytes_ = 0;
   std::size_t answer_bytes_ = 0;
   std::size_t last_taken_bytes_ = 0;
-  std::uint64_t takes_ = 0;
   std::uint64_t events_ = 0;  // events in the queue
   bool is_awaited_ = false;   // take() found the queue empty
   bool is_due_ = false;       // on_ready_ must be called

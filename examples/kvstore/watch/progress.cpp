@@ -72,7 +72,6 @@ void Registry::tick(std::chrono::steady_clock::time_point now) {
   if (last_tick_) elapsed_ += now - *last_tick_;
   last_tick_ = now;
   if (is_ended_) return;
-  resume_postponed();
   release_history();
   for (auto at = due_.begin(); at != due_.end() && at->first <= elapsed_;) {
     Watcher& watcher = *at->second;

@@ -80,30 +80,35 @@ void Registry::announce(const IntervalIndex<Watcher>& index,
   }
   if (matcher.is_empty()) return;
 
-  const bool is_counted = options_.max_revision_bytes.has_value();
-  ResponseBuilder builder(
-      header(revision), options_.max_message_bytes, is_counted ? history_bytes_ : nullptr);
+  ResponseBuilder builder(header(revision), options_.max_message_bytes, history_bytes_);
   std::vector<Watcher*> refused;
+  std::vector<Watcher*> too_large;
   matcher.for_each([&](const auto& node, std::span<const std::uint32_t> chosen) {
-    const auto admission = is_counted ? admission_now() : Outbox::Admission::unless_full;
-    const Messages& messages = builder.build(encoded, chosen, *node.subscription);
+    std::size_t bytes = 0;
+    for (const std::uint32_t number : chosen)
+      bytes += encoded[number].bytes(node.subscription->wants_previous).size();
+    const Outbox::Admission admission = admission_now();
+    const Messages* const messages =
+        bytes > max_loaded_bytes() ? nullptr : &builder.build(encoded, chosen, *node.subscription);
     for (Watcher* watcher : node.members) {
-      const bool is_for_it = watcher->next <= revision && watcher->state != State::waiting;
-      if (is_for_it && !deliver(*watcher, messages, admission)) refused.push_back(watcher);
+      const bool is_for_it = watcher->next <= revision &&
+                             (watcher->state == State::live || watcher->state == State::reading);
+      if (!is_for_it) continue;
+      if (messages == nullptr) {
+        too_large.push_back(watcher);
+      } else if (!deliver(*watcher, *messages, admission)) {
+        refused.push_back(watcher);
+      }
     }
   });
   for (Watcher* watcher : refused)
     wait_for_room(*watcher, revision);
+  for (Watcher* watcher : too_large)
+    resume_from(*watcher, revision);
 }
 
 /// Returns false if the messages are not admitted. The caller then calls wait_for_room().
 bool Registry::deliver(Watcher& watcher, const Messages& messages, Outbox::Admission admission) {
-  constexpr std::size_t small_bytes = std::size_t{64} << 10;
-  if (admission == Outbox::Admission::only_if_empty_and_small &&
-      (messages.size() > 1 || messages.front().bytes->size() > small_bytes)) {
-    postponed_.insert(&watcher.stream);
-    return false;
-  }
   const Outbox::Outcome outcome = watcher.stream.outbox.offer(messages, watcher.id, admission);
   if (outcome == Outbox::Outcome::refused) return false;
   wake_after_unlock(watcher.stream, outcome);

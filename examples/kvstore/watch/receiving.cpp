@@ -116,10 +116,6 @@ void Registry::cancel(StreamState& stream, std::int64_t watch_id) {
 /// Watchers that waited for space in the outbox continue.
 void Registry::resume(StreamState& stream) {
   const Lock lock(*this);
-  resume_waiting(stream);
-}
-
-void Registry::resume_waiting(StreamState& stream) {
   stream.room_due.reset();
   if (is_ended_ || stream.behind == 0) return;
   std::vector<Watcher*> waiting;

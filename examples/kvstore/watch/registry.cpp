@@ -75,7 +75,6 @@ void Registry::close(StreamState& stream) {
     while (!stream.watchers.empty())
       remove(*stream.watchers.begin()->second);
     asking_.erase(&stream);
-    postponed_.erase(&stream);
     streams_.erase(&stream);
   }
   stream.outbox.close();
@@ -126,12 +125,9 @@ void Registry::resume_from(Watcher& watcher, std::int64_t next) {
 void Registry::wait_for_room(Watcher& watcher, std::int64_t next) {
   watchers_.place(watcher, State::waiting, next);
   StreamState& stream = watcher.stream;
-  if (!stream.room_due) stream.room_due = deadline_to_read(stream);
-}
-
-std::chrono::nanoseconds Registry::deadline_to_read(const StreamState& stream) const {
+  if (stream.room_due) return;
   const auto mebibytes = static_cast<std::int64_t>(stream.outbox.backlog_bytes() >> 20);
-  return elapsed_ + kTimeToMakeRoom + std::chrono::seconds(mebibytes);
+  stream.room_due = elapsed_ + kTimeToMakeRoom + std::chrono::seconds(mebibytes);
 }
 
 /// This call may destroy `watcher`.

@@ -48,6 +48,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   void tick(std::chrono::steady_clock::time_point now);
   [[nodiscard]] std::chrono::nanoseconds tick_interval() const;
   [[nodiscard]] DispatcherCounters counters() const;
+  [[nodiscard]] Outbox::Admission admission_now() const;
 
   [[nodiscard]] bool wants_events() const override;
   void committed(const mvcc::View::Position& position, std::optional<mvcc::Events> events) override;
@@ -74,7 +75,6 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   void send_response(StreamState& stream, const etcdserverpb::WatchResponse& response);
   void resume_from(Watcher& watcher, std::int64_t next);
   void wait_for_room(Watcher& watcher, std::int64_t next);
-  [[nodiscard]] std::chrono::nanoseconds deadline_to_read(const StreamState& stream) const;
   void remove(Watcher& watcher);
   void cancel_compacted(Watcher& watcher);
 
@@ -86,7 +86,6 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
                                     const std::optional<Subscription>& subscription) const;
   void send_refusal(StreamState& stream, const std::string& reason);
   void cancel(StreamState& stream, std::int64_t watch_id);
-  void resume_waiting(StreamState& stream);
 
   // publishing.cpp
   void publish(const mvcc::Events& events, const mvcc::View::Position& position);
@@ -97,18 +96,15 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
                 std::span<const mvcc::Event> events);
   [[nodiscard]] bool deliver(Watcher& watcher,
                              const Messages& messages,
-                             Outbox::Admission admission = Outbox::Admission::unless_full);
+                             Outbox::Admission admission);
 
   // catching_up.cpp
   void read();
   [[nodiscard]] std::vector<LaggingWatcher> choose_lagging(History& history);
   void deliver_batch(const std::vector<LaggingWatcher>& lagging, Outbox::Admission admission);
-  void handle_failed_read(const std::vector<LaggingWatcher>& lagging,
-                          const raftkit::Error& error,
-                          bool was_short_of_room);
-  [[nodiscard]] Outbox::Admission admission_now() const;
-  void resume_postponed();
-  void find_overdue_streams();
+  void handle_failed_read(const std::vector<LaggingWatcher>& lagging, const raftkit::Error& error);
+  /// The events of one revision above this size are not loaded now, but sent as a LargeRevision.
+  [[nodiscard]] std::size_t max_loaded_bytes() const;
   void make_live(const std::vector<Watcher*>& watchers);
 
   // retaining.cpp
@@ -128,7 +124,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
 
   KvStateMachine& machine_;
   const DispatcherOptions options_;
-  // The size of the messages from the history that clients have not consumed yet.
+  // The size of the messages with events that clients have not consumed yet.
   const SharedCount history_bytes_ = std::make_shared<std::atomic<std::size_t>>(0);
   // Guards everything below, every Watcher, and the marked members of every StreamState.
   mutable std::mutex mutex_;
@@ -138,7 +134,6 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   Reading reading_ = Reading::none;
   std::size_t rounds_alone_ = 0;  // after a failed read, this many reads serve one watcher each
   bool takes_nearest_ = false;
-  std::set<StreamState*> postponed_;  // have a watcher that waits for the memory of other streams
 
   std::int64_t revision_ = 0;  // the last revision delivered to live watchers
   std::int64_t compacted_ = -1;

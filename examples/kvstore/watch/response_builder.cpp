@@ -30,15 +30,6 @@ std::string encode_header(const etcdserverpb::ResponseHeader& header) {
   return part.SerializeAsString();
 }
 
-const std::string& fragment_flag() {
-  static const std::string flag = [] {
-    WatchResponse part;
-    part.set_fragment(true);
-    return part.SerializeAsString();
-  }();
-  return flag;
-}
-
 EncodedResponse counted(EncodedResponse text, const SharedCount& count) {
   if (count == nullptr) return text;
   *count += text->size();
@@ -47,6 +38,15 @@ EncodedResponse counted(EncodedResponse text, const SharedCount& count) {
 }
 
 }  // namespace
+
+const std::string& fragment_flag() {
+  static const std::string flag = [] {
+    WatchResponse part;
+    part.set_fragment(true);
+    return part.SerializeAsString();
+  }();
+  return flag;
+}
 
 EncodedEvent::EncodedEvent(const mvcc::Event& event, const Forms& forms)
     : revision_(event.revision()) {
@@ -92,6 +92,13 @@ const Messages& ResponseBuilder::build(std::span<const EncodedEvent> events,
     first = end;
   }
   return built.messages;
+}
+
+Message ResponseBuilder::build(LargeRevision revision, std::uint32_t events) const {
+  revision.max_message_bytes = max_message_bytes_;
+  return {std::make_shared<const std::string>(header_),
+          events,
+          std::make_shared<const LargeRevision>(std::move(revision))};
 }
 
 EncodedResponse address(const EncodedResponse& bytes, std::int64_t watch_id) {

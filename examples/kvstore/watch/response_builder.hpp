@@ -13,6 +13,7 @@
 #include "mvcc/observer.hpp"
 #include "proto/rpc.pb.h"
 #include "watch/event_matcher.hpp"
+#include "watch/large_revision.hpp"
 #include "watch/message.hpp"
 #include "watch/subscription.hpp"
 
@@ -52,6 +53,8 @@ class ResponseBuilder {
   [[nodiscard]] const Messages& build(std::span<const EncodedEvent> events,
                                       std::span<const std::uint32_t> chosen,
                                       const Subscription& subscription);
+  /// Returns the message that stands for the `events` of `revision`.
+  [[nodiscard]] Message build(LargeRevision revision, std::uint32_t events) const;
   /// The total size of the messages built so far.
   [[nodiscard]] std::size_t built_bytes() const { return built_bytes_; }
 
@@ -67,6 +70,9 @@ class ResponseBuilder {
   std::size_t built_bytes_ = 0;
   std::array<Built, 4> last_;  // one for each combination of prev_kv and fragment
 };
+
+/// The encoded field that marks a message as a fragment.
+[[nodiscard]] const std::string& fragment_flag();
 
 /// Returns `bytes` with the receiver's watch_id added.
 [[nodiscard]] EncodedResponse address(const EncodedResponse& bytes, std::int64_t watch_id);

@@ -59,7 +59,7 @@ bool Registry::is_needed(const Retained& oldest) const {
   const WatcherTable::Queue& waiting = watchers_.waiting();
   return std::any_of(waiting.begin(), waiting.lower_bound({last + 1, nullptr}), [&](auto& each) {
     StreamState& stream = each.second->stream;
-    return !stream.room_due || elapsed_ < *stream.room_due || postponed_.contains(&stream);
+    return !stream.room_due || elapsed_ < *stream.room_due;
   });
 }
 

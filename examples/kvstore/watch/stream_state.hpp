@@ -1,7 +1,6 @@
 // The state that the registry keeps for each watch stream and each watcher.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -55,7 +54,6 @@ struct StreamState : std::enable_shared_from_this<StreamState> {
 
   const Owner owner;
   Outbox outbox;
-  std::atomic<bool> is_overdue = false;  ///< as Stream::is_overdue()
   // The registry's mutex guards the following members.
   std::map<std::int64_t, std::shared_ptr<Watcher>> watchers;  // by watch_id
   std::int64_t next_id = 0;
@@ -66,8 +64,6 @@ struct StreamState : std::enable_shared_from_this<StreamState> {
   /// Set while watchers wait for space in the outbox. A client that keeps up frees space before
   /// this time.
   std::optional<std::chrono::nanoseconds> room_due;
-  /// While others lack memory: the outbox's position, and the time by which it must advance.
-  std::optional<std::pair<std::uint64_t, std::chrono::nanoseconds>> read_due;
   bool is_open = true;
 };
 

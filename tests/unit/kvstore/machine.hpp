@@ -18,9 +18,11 @@
 #include "mvcc/hash/history_hash.hpp"
 #include "proto/kvstore.pb.h"
 #include "requests.hpp"
+#include "responses/kv_responses.hpp"
 #include "state_machine/kv_state_machine.hpp"
 #include "state_machine/reads.hpp"
 #include "state_machine/result.hpp"
+#include "streaming.hpp"
 #include "support/snapshots.hpp"
 #include "testing/disk/memory_disk.hpp"
 
@@ -181,9 +183,18 @@ class Machine {
     apply({command_of(checkpoint_of(id, std::numeric_limits<std::int64_t>::max())),
            command_of(checkpoint_of(id, seconds))});
   }
-  template <class Request>
-  [[nodiscard]] auto read(const Request& request) const {
+  [[nodiscard]] raftkit::Result<RangeResponse> read(const RangeRequest& request) const {
     return evaluate(*view(), request);
+  }
+  [[nodiscard]] raftkit::Result<TxnResponse> read(const TxnRequest& request) const {
+    Meter meter;
+    auto message = KvResponses(*view(), meter, {}).of(request);
+    if (!message) return message.error();
+    TxnResponse response;
+    (void)response.ParseFromString(test::drain(
+                                       *message, [this] { return view(); }, kNoLimit)
+                                       .value());
+    return response;
   }
 
   /// Waits for the thread that carries out deletions and removes history.

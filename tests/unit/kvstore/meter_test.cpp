@@ -48,18 +48,6 @@ TEST_CASE("Members with any memory refuse the same transactions as too large",
   }
 }
 
-TEST_CASE("Under a limit, a response that nobody awaits is not built", "[kvstore][memory]") {
-  Machine machine;
-  (*machine).limit_responses(1'000'000);
-  must(machine.put("k", "v"));
-  DeleteRangeRequest deletion = delete_of("a", "z");
-  deletion.set_prev_kv(true);
-
-  CHECK(refusal(machine.apply_one<DeleteRangeResponse>(deletion)) ==
-        RequestError::omitted_response);
-  CHECK(machine.read(everything()).value().count() == 0);
-}
-
 TEST_CASE("A sorted range with a limit keeps only a few keys", "[kvstore][memory]") {
   struct Peak : Meter {
     void take(std::size_t more) override {
@@ -75,8 +63,8 @@ TEST_CASE("A sorted range with a limit keeps only a few keys", "[kvstore][memory
   request.set_sort_target(RangeRequest::VALUE);
   request.set_limit(3);
 
-  CHECK(shown(evaluate(*machine.view(), request, &meter).value()) ==
-        std::vector<std::string>{"100=0", "150=0", "200=0"});
+  CHECK(shown(range(ViewReader(*machine.view()), request, {kNoLimit, kNoLimit, 0, kNoLimit, &meter})
+                  .value()) == std::vector<std::string>{"100=0", "150=0", "200=0"});
   CHECK(meter.most < 3000);
 }
 

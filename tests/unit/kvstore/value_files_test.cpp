@@ -7,7 +7,8 @@
 
 #include "large_values.hpp"
 #include "mvcc/records.hpp"
-#include "state_machine/range_encoding.hpp"
+#include "responses/kv_responses.hpp"
+#include "streaming.hpp"
 
 namespace kvstore::test::value_files_test {
 namespace {
@@ -123,25 +124,6 @@ TEST_CASE("A snapshot that refers to a value file is refused", "[kvstore][values
   CHECK(Machine().restore(snapshot, 1).error() == Errc::corrupt_data);
 }
 
-TEST_CASE("A range that is encoded from the files equals protobuf's", "[kvstore][values]") {
-  Machine machine = machine_with_value_files();
-  fill_mixed(machine);
-  RangeRequest request = everything(GENERATE(0, 20));
-  request.set_limit(GENERATE(0, 4));
-  const auto view = machine.view();
-
-  Meter meter;
-  RangeEncoder encoder(view->values(), meter);
-
-  const auto rest = evaluate(*view, request, &meter, &encoder).value();
-
-  REQUIRE(rest.kvs().empty());
-  std::string encoded;
-  for (const std::string& piece : std::move(encoder).finish(rest))
-    encoded += piece;
-  CHECK(encoded == machine.read(request).value().SerializeAsString());
-}
-
 TEST_CASE("Values in files count against the size limit of a response", "[kvstore][values]") {
   Machine machine = machine_with_value_files();
   fill_mixed(machine);
@@ -165,9 +147,11 @@ TEST_CASE("A damaged value fails exactly the reads that need it", "[kvstore][val
   CHECK(value_at(machine, "good") == large_value(2));
   CHECK(machine.read(keys).value().count() == 2);
   const auto view = machine.view();
-  Meter meter;
-  RangeEncoder encoder(view->values(), meter);
-  CHECK_FALSE(evaluate(*view, everything(), &meter, &encoder));
+  TightMeter meter(100);  // The damage shows only in a later pass.
+  auto message = KvResponses(*view, meter, {}).of(everything()).value();
+  CHECK(drain(
+            message, [&] { return machine.view(); }, 100)
+            .error() == Errc::corrupt_data);
   CHECK_FALSE(mvcc::HistoryHash(view, view->revision()).step(kMaxResponseBytes));
 }
 

@@ -1,5 +1,6 @@
 // The limits of a connection, which make a client wait wherever that is possible.
 #include <algorithm>
+#include <deque>
 #include <memory>
 #include <string>
 #include <vector>
@@ -138,8 +139,54 @@ TEST_CASE("Messages of any size around the window arrive", "[kvstore][grpc]") {
   CHECK(client.answer(stream).status() == "0");
 }
 
+TEST_CASE("Large requests of many connections wait for the member's memory, and take turns",
+          "[kvstore][grpc]") {
+  Service service;
+  service.methods.request_memory()->large = platform::MemoryPool::make(2 * kMebibyte);
+  const std::string message = framed(std::string(kMebibyte - http2::kPrefixBytes, 'x'));
+  std::deque<Client> clients;
+  for (int number = 0; number < 5; ++number)
+    call_many(clients.emplace_back(service.methods), 3, "/Put", message);
+
+  std::size_t served = 0;
+  for (; !service.calls.empty(); ++served) {
+    CHECK(service.calls.size() <= 2);
+    service.calls.front()->finish({});
+    service.calls.erase(service.calls.begin());
+    for (Client& client : clients)
+      client.run();
+    // No client has its second turn before the last one had its first.
+    if (served == 4) CHECK(clients.back().answer(1).status() == "0");
+  }
+  CHECK(served == 15);
+}
+
+TEST_CASE("A client that does not send its large request gives way to those that wait",
+          "[kvstore][grpc]") {
+  Service service;
+  const auto pool = service.methods.request_memory()->large = platform::MemoryPool::make(kMebibyte);
+  const std::string message = framed(std::string(kMebibyte - http2::kPrefixBytes, 'x'));
+  const bool is_sending = GENERATE(false, true);
+  Client slow(service.methods);
+  const auto begun = slow.call("/Put", message.substr(0, 100), false);
+  slow.run();
+  Client other(service.methods);
+  call_many(other, 1, "/Put", message);
+
+  std::chrono::steady_clock::time_point now;
+  for (int second = 0; second < 20; ++second) {
+    if (is_sending) slow.send(begun, std::string(1000, 'x'), false);
+    slow.run();
+    pool->tick(now += std::chrono::seconds(1));
+    other.run();
+  }
+
+  CHECK(slow.answer(begun).is_closed != is_sending);
+  CHECK(service.calls.empty() == is_sending);
+}
+
 TEST_CASE("A request larger than the whole budget is admitted alone", "[kvstore][grpc]") {
-  http2::RequestBudget budget(10);
+  http2::RequestBudget budget(10, [](std::size_t) { return platform::Reservation(); });
   CHECK(budget.reserve(1, 5));
   CHECK_FALSE(budget.reserve(3, 20));
   CHECK_FALSE(budget.reserve(5, 1));  // or small ones could keep it waiting for ever

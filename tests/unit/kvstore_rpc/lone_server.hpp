@@ -22,13 +22,13 @@
 #include "rpc/auth/auth_service.hpp"
 #include "rpc/cluster_service.hpp"
 #include "rpc/kv/kv_service.hpp"
+#include "rpc/kv/watch_service.hpp"
 #include "rpc/leases/lease_checkpointer.hpp"
 #include "rpc/leases/lease_expiry.hpp"
 #include "rpc/leases/lease_service.hpp"
 #include "rpc/locks/election_service.hpp"
 #include "rpc/locks/lock_service.hpp"
 #include "rpc/required_leader.hpp"
-#include "rpc/watch_service.hpp"
 
 namespace kvstore::test {
 
@@ -51,7 +51,22 @@ class Asked final : public Call {
       throw std::runtime_error("a service has sent a response that does not parse");
   }
   void finish(Status how) override { status = std::move(how); }
-  [[nodiscard]] std::size_t waiting_bytes() const override { return 0; }
+  void send_piece(const raftkit::Bytes& piece) override {
+    if (is_stalled) unread.push_back(piece);
+    Call::send_piece(piece);
+  }
+  [[nodiscard]] std::size_t waiting_bytes() const override {
+    std::size_t bytes = 0;
+    for (const raftkit::Bytes& piece : unread)
+      bytes += piece.size();
+    return bytes;
+  }
+
+  void read_on() {
+    is_stalled = false;
+    unread.clear();
+    set_writable();
+  }
 
   void go_away() {
     handler.reset();
@@ -59,6 +74,8 @@ class Asked final : public Call {
   }
 
   bool requires_leader = false;
+  bool is_stalled = false;  ///< Pieces stay unread until read_on().
+  std::vector<raftkit::Bytes> unread;
   std::string token;
   std::vector<Response> responses;
   std::optional<Status> status;  // as soon as it has ended
@@ -68,7 +85,9 @@ class Asked final : public Call {
 /// The server's clock advances only when the test calls advance().
 class LoneServer : private Replica {
  public:
-  LoneServer() {
+  explicit LoneServer(const Readers::Limits& limits = {})
+      : readers_(std::make_shared<Readers>(limits)) {
+    (*machine).defer_responses_above(2 * Readers::kSmallBytes);
     now.id = raftkit::NodeId{1};
     now.leader = now.id;
     now.role = raftkit::Role::leader;
@@ -221,7 +240,7 @@ class LoneServer : private Replica {
   boost::asio::io_context io_{1};
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_{
       io_.get_executor()};
-  std::shared_ptr<Readers> readers_ = std::make_shared<Readers>(Readers::Limits{});
+  std::shared_ptr<Readers> readers_;
   ServiceContext context_{*this, *machine, *readers_, "3.4.23"};
   watch::Dispatcher dispatcher_{*machine, dispatcher_options()};
   // Far ahead, so that no timer of lease_expiry_ ends: advance() does its work.

@@ -8,6 +8,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "busy_lane.hpp"
 #include "rpc/unary_call.hpp"
 
 namespace kvstore::test {
@@ -19,11 +20,10 @@ using Kind = Readers::Kind;
 namespace {
 
 constexpr std::size_t kLimit = 1000;
-constexpr std::size_t kPerClient = 100;
 
 std::shared_ptr<Readers> make_readers() {
-  return std::make_shared<Readers>(Readers::Limits{
-      .threads = 1, .held_bytes = kLimit, .held_bytes_per_client = kPerClient, .max_waiting = 3});
+  return std::make_shared<Readers>(
+      Readers::Limits{.threads = 1, .max_waiting = 3, .whole_bytes = kLimit});
 }
 
 /// Says when it ran, and with what.
@@ -45,10 +45,6 @@ class Read {
         kind, [promise = promise_](error_code code) { promise->set_value(code); });
   }
   [[nodiscard]] error_code outcome() { return future_.get(); }
-  /// Or does so soon.
-  [[nodiscard]] bool has_run() const {
-    return future_.wait_for(std::chrono::milliseconds(20)) == std::future_status::ready;
-  }
 
  private:
   std::shared_ptr<std::promise<error_code>> promise_ = std::make_shared<std::promise<error_code>>();
@@ -70,6 +66,7 @@ class Unread final : public Call {
   void abort() override { owner_.reset(); }
   [[nodiscard]] bool has_answer() const { return owner_ != nullptr; }
   [[nodiscard]] std::size_t waiting_bytes() const override { return message_.size(); }
+  void read(std::size_t bytes) { message_.remove_prefix(bytes); }
 
  private:
   std::string_view message_;
@@ -89,8 +86,7 @@ TEST_CASE("Clients take turns, and a busy kind of read holds up no other", "[kvs
   std::string order;
   for (const char* client : {"a", "a", "a", "b", "b", "c"})
     readers->async_read(Kind::range, client, [&, client](error_code) { order += client; });
-  for (const Kind kind :
-       {Kind::key, Kind::lookup, Kind::page, Kind::history, Kind::write, Kind::result})
+  for (const Kind kind : {Kind::key, Kind::lookup, Kind::page, Kind::history, Kind::write})
     CHECK_FALSE(Read(*readers, kind, "a").outcome());
 
   go.set_value();
@@ -99,124 +95,28 @@ TEST_CASE("Clients take turns, and a busy kind of read holds up no other", "[kvs
   CHECK(order == "abcaba");
 }
 
-TEST_CASE("Reads for writes alternate with all others", "[kvstore][rpc]") {
-  const auto readers = std::make_shared<Readers>(Readers::Limits{.threads = 1});
-  std::promise<void> go;
-  readers->async_read_for_server(Kind::range, [&](error_code) { go.get_future().wait(); });
-  std::string order;
-  for (const std::string client : {"a", "b", "c", "d", "X", "Y", "Z"}) {
-    const auto purpose = client < "a" ? Readers::Purpose::write : Readers::Purpose::read;
-    readers->async_read(
-        Kind::range, client, [&, client](error_code) { order += client; }, {}, purpose);
-  }
-
-  go.set_value();
-  readers->join();
-
-  CHECK(order == "XaYbZcd");
-}
-
-TEST_CASE("The oldest response that is being built grows while the others wait", "[kvstore][rpc]") {
-  Readers readers({.building_bytes = kLimit});
-  std::optional<Readers::Building> oldest(readers);
-  Readers::Building younger(readers);
-  std::atomic<bool> is_gone = false;
-  const auto is_given_up = [&] { return is_gone.load(); };
-  CHECK_FALSE(younger.resize(kLimit, is_given_up));
-  auto grown =
-      std::async(std::launch::async, [&] { return younger.resize(kLimit + 1, is_given_up); });
-  CHECK_FALSE(oldest->resize(10 * kLimit, is_given_up));
-  CHECK(grown.wait_for(std::chrono::milliseconds(20)) == std::future_status::timeout);
-
-  SECTION("until it is complete") {
-    oldest.reset();
-    CHECK_FALSE(grown.get());
-  }
-  SECTION("or their clients leave") {
-    is_gone = true;
-    readers.tick({});
-    CHECK(grown.get() == Errc::timed_out);
-  }
-  SECTION("or the member stops") {
-    readers.stop();
-    CHECK(grown.get() == Errc::stopped);
-  }
-}
-
-TEST_CASE("Unread pages hold up other pages until they are overdue", "[kvstore][rpc]") {
-  const auto readers = std::make_shared<Readers>(Readers::Limits{.held_page_bytes = kLimit});
-  tick_at(*readers, 0);
-  const auto range =
-      readers->hold("lister", Readers::kPageBytes + 1, [] { FAIL("it blocks nothing"); });
-  CHECK(readers->has_room("other"));
-  const auto page = readers->hold("slow", kLimit);
-  CHECK_FALSE(readers->has_room("other"));
-  Read waiting(*readers, Kind::page, "other");
-  CHECK_FALSE(waiting.has_run());
-
-  tick_at(*readers, 5);
-
-  CHECK_FALSE(waiting.outcome());
-}
-
-TEST_CASE("Nothing large is read for a client that does not take what it has asked for",
-          "[kvstore][rpc]") {
-  const auto readers = make_readers();
-  auto held = readers->hold("slow", kPerClient);
-
-  const Kind kind = GENERATE(Kind::page, Kind::range);
-  Read of_slow(*readers, kind, "slow");
-  Read of_other(*readers, kind, "other");
-  CHECK_FALSE(of_other.outcome());
-  CHECK_FALSE(of_slow.has_run());  // one thread takes them in order
-
-  held.reset();
-  CHECK_FALSE(of_slow.outcome());
-}
-
-TEST_CASE("However often reads wait for a client, all that was counted is given back",
-          "[kvstore][rpc]") {
-  const auto readers = make_readers();
-  const Kind kind = GENERATE(Kind::page, Kind::range);
-  const auto little = readers->hold("slow", 1);
-
-  for (std::size_t round = 0; round < 2 * kLimit / kPerClient; ++round) {
-    auto held = readers->hold("slow", kPerClient);
-    Read of_slow(*readers, kind, "slow");
-    REQUIRE_FALSE(Read(*readers, kind, "other").outcome());  // so the first one was put aside
-    held.reset();
-    REQUIRE_FALSE(of_slow.outcome());
-  }
-}
-
-TEST_CASE("Ranges wait for room when answers to all clients take too much; keys do not",
-          "[kvstore][rpc]") {
-  const auto readers = make_readers();
-  std::vector<std::unique_ptr<Readers::Held>> held;
-  for (std::size_t i = 0; i < kLimit / kPerClient; ++i)
-    held.push_back(readers->hold("slow" + std::to_string(i), kPerClient));
-
-  Read range(*readers, Kind::range, "other");
-  Read key(*readers, Kind::key, "other");
-  CHECK_FALSE(key.outcome());
-  CHECK_FALSE(range.has_run());
-
-  held.pop_back();
-  CHECK_FALSE(range.outcome());
-}
-
 TEST_CASE("Reads that wait are bounded, and told when there is no more reading", "[kvstore][rpc]") {
   const auto readers = make_readers();
-  const auto held = readers->hold("slow", kLimit);
+  const BusyLane busy(*readers, Kind::range, 1);
   std::vector<Read> waiting;
-  for (const Kind kind : {Kind::page, Kind::range, Kind::range, Kind::range})
-    waiting.emplace_back(*readers, kind, "slow");
+  for (const char* client : {"a", "b", "c"})
+    waiting.emplace_back(*readers, Kind::range, client);
   CHECK(Read(*readers, Kind::range, "other").outcome() == Errc::overloaded);
-  CHECK_FALSE(Read(*readers, Kind::key, "slow").outcome());
+  CHECK_FALSE(Read(*readers, Kind::key, "a").outcome());
+  waiting.emplace_back(*readers, Kind::range);
+  error_code of_accepted_call;
+  readers->async_read(
+      Kind::range,
+      "a",
+      [&](error_code code) { of_accepted_call = code; },
+      {},
+      Readers::Admission::always);
 
   readers->stop();
+
   for (Read& read : waiting)
     CHECK(read.outcome() == Errc::stopped);
+  CHECK(of_accepted_call == Errc::stopped);
   CHECK(Read(*readers, Kind::key, "other").outcome() == Errc::stopped);
 }
 
@@ -226,102 +126,52 @@ TEST_CASE("Only reads that still wait count towards the limit", "[kvstore][rpc]"
     CHECK_FALSE(Read(*readers, Kind::key, "client").outcome());
 }
 
-TEST_CASE("An encoded answer counts for its client until it is gone", "[kvstore][rpc]") {
+TEST_CASE("Reads that clients have given up leave their queue at the next tick", "[kvstore][rpc]") {
   const auto readers = make_readers();
-  etcdserverpb::RangeResponse answer;
-  answer.add_kvs()->set_value(std::string(100'000, 'x'));
-  boost::asio::io_context io;
-  auto call = std::make_shared<Unread>(io.get_executor(), "slow");
-  kvstore::answer(call, answer, *readers);
-  io.run();
-  CHECK(call->waiting_bytes() == answer.ByteSizeLong());
-
-  Read of_slow(*readers, Kind::page, "slow");
-  Read of_other(*readers, Kind::page, "other");
-  CHECK_FALSE(of_other.outcome());
-  CHECK_FALSE(of_slow.has_run());
-
-  call.reset();
-  CHECK_FALSE(of_slow.outcome());
-}
-
-TEST_CASE("The server's own reads are neither refused nor held up by the limits for clients",
-          "[kvstore][rpc]") {
-  const auto readers = make_readers();
-  const auto held = readers->hold("", kLimit);
-  std::vector<Read> waiting;
-  for (const char* client : {"a", "b", "c"})
-    waiting.emplace_back(*readers, Kind::range, client);
-  REQUIRE(Read(*readers, Kind::range, "other").outcome() == Errc::overloaded);
-
-  const Kind kind = GENERATE(Kind::key, Kind::range, Kind::history);
-  CHECK_FALSE(Read(*readers, kind).outcome());
-
-  readers->stop();
-  CHECK(Read(*readers, kind).outcome() == Errc::stopped);
-}
-
-TEST_CASE("Reads that clients have given up leave every queue at the next tick", "[kvstore][rpc]") {
-  const auto readers = make_readers();
-  auto held = readers->hold("slow", kLimit);
-  const auto given_up = [] { return true; };
-  Read parked(*readers, Kind::range, "slow", given_up);
-  Read waiting_for_memory(*readers, Kind::range, "other", given_up);
-  Read wanted(*readers, Kind::range, "other", [] { return false; });
+  std::optional<BusyLane> busy(std::in_place, *readers, Kind::range, 1);
+  Read given_up(*readers, Kind::range, "a", [] { return true; });
+  Read wanted(*readers, Kind::range, "a", [] { return false; });
 
   tick_at(*readers, 0);
 
-  CHECK(parked.outcome() == Errc::timed_out);
-  CHECK(waiting_for_memory.outcome() == Errc::timed_out);
-  CHECK_FALSE(Read(*readers, Kind::key, "other").outcome());
-  held.reset();
+  CHECK(given_up.outcome() == Errc::timed_out);
+  busy.reset();
   CHECK_FALSE(wanted.outcome());
 }
 
-TEST_CASE("Answers past their deadline are dropped, as many as a waiting range needs",
-          "[kvstore][rpc]") {
-  const auto readers = make_readers();
-  std::vector<std::string> dropped;
-  std::vector<std::unique_ptr<Readers::Held>> held;
-  tick_at(*readers, 0);
-  for (const char* client : {"a", "b", "c"})
-    held.push_back(
-        readers->hold(client, kLimit / 2, [&, client] { dropped.emplace_back(client); }));
-  Read large(*readers, Kind::range, "other");
+TEST_CASE("Large responses leave memory for the pieces of small ones", "[kvstore][rpc]") {
+  Readers readers({.piece_bytes = std::size_t{8} << 20});
+  constexpr std::size_t piece = std::size_t{64} << 10;
+  std::vector<platform::Reservation> held;
+  for (int response = 0; response < 1000; ++response) {
+    for (std::size_t bytes = 0; held.emplace_back(readers.room_for_piece(piece, bytes));)
+      bytes += piece;
+  }
 
-  tick_at(*readers, 4);
-  CHECK(dropped.empty());
-  tick_at(*readers, 5);
-  CHECK(dropped == std::vector<std::string>{"a", "b"});
-  CHECK_FALSE(large.outcome());
-
-  held.clear();  // what was dropped is not taken off the budget a second time
-  CHECK_FALSE(Read(*readers, Kind::range, "other").outcome());
+  CHECK(readers.used_bytes() > std::size_t{6} << 20);
+  CHECK(readers.room_for_piece(4 * Readers::kSmallBytes) != nullptr);
 }
 
-TEST_CASE("A call is ended for its answer only if that is late for its size, and a range waits",
+TEST_CASE("A whole answer is dropped only if its client reads nothing while others wait",
           "[kvstore][rpc]") {
-  const auto readers = std::make_shared<Readers>(
-      Readers::Limits{.threads = 1, .held_bytes = kLimit, .bytes_per_second = 10'000});
+  const bool does_other_wait = GENERATE(false, true);
+  const bool is_read = GENERATE(false, true);
+  const auto readers = make_readers();
   etcdserverpb::RangeResponse answer;
   answer.add_kvs()->set_value(std::string(100'000, 'x'));
   boost::asio::io_context io;
   const auto call = std::make_shared<Unread>(io.get_executor(), "slow");
-  const auto has_answer_at = [&](int seconds) {
-    tick_at(*readers, seconds);
-    io.restart();
-    io.run();
-    return call->has_answer();
-  };
   kvstore::answer(call, answer, *readers);
-  REQUIRE(has_answer_at(0));
+  io.run();
+  CHECK(readers->used_bytes() == answer.ByteSizeLong());
 
-  const bool does_range_wait = GENERATE(false, true);
-  std::optional<Read> range;
-  if (does_range_wait) range.emplace(*readers, Kind::range, "other");
-  CHECK(has_answer_at(14));
-  CHECK(has_answer_at(does_range_wait ? 15 : 1000) != does_range_wait);
-  CHECK_FALSE((range && range->outcome()));
+  if (does_other_wait) readers->whole_memory().async_take(1, [](const platform::Reservation&) {});
+  for (int second = 0; second < 100; ++second) {
+    call->read(is_read ? 1 : 0);
+    tick_at(*readers, second);
+  }
+
+  CHECK(call->has_answer() == (is_read || !does_other_wait));
 }
 
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // they have their own malloc
@@ -349,24 +199,11 @@ std::vector<std::string> fragment_heap() {
 
 }  // namespace
 
-TEST_CASE("The memory of large answers goes back to the system", "[kvstore][rpc]") {
-  const auto readers = make_readers();
-  auto held = readers->hold("slow", kLargeAnswerBytes);
-  const auto values = fragment_heap();
-  const std::size_t before = resident_bytes();
-
-  held.reset();
-  readers->join();
-
-  CHECK(resident_bytes() + kLargeAnswerBytes / 2 < before);
-}
-
-TEST_CASE("The memory of further large answers stays until the next tick", "[kvstore][rpc]") {
+TEST_CASE("The memory of large answers goes back to the system at the next tick",
+          "[kvstore][rpc]") {
   const bool ticks = GENERATE(false, true);
   const auto readers = make_readers();
-  readers->hold("fast", kLargeAnswerBytes).reset();
-  REQUIRE_FALSE(Read(*readers, Kind::range).outcome());  // runs after the first trim
-  auto held = readers->hold("fast", kLargeAnswerBytes);
+  auto held = readers->room_for_piece(kLargeAnswerBytes);
   const auto values = fragment_heap();
   const std::size_t before = resident_bytes();
 

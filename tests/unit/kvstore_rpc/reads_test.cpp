@@ -3,6 +3,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "busy_lane.hpp"
 #include "lone_server.hpp"
 #include "member.hpp"
 #include "support/watched_disk.hpp"
@@ -101,34 +102,11 @@ TEST_CASE("How many operations a transaction may have is the operator's choice",
   CHECK(refused.error_message() == "etcdserver: too many operations in txn request");
 }
 
-TEST_CASE("While answers fill the budget small ranges are answered, and large ones wait for room",
-          "[kvstore][rpc]") {
-  LoneServer server;
-  for (const char* key : {"a", "b", "b2"})
-    must(server.machine.put(key, std::string(800'000, 'v')));
-  Readers& readers = server.context().readers;
-  auto held = readers.hold("frozen", Readers::Limits().held_bytes);
-  const std::string kv = "/etcdserverpb.KV/";
-
-  const auto large = server.ask<RangeResponse>(kv + "Range", range_of("a", "c"));
-  const auto large_in_sum =
-      server.ask<TxnResponse>(kv + "Txn", Txn().then(range_of("a")).then(range_of("b")).request());
-  CHECK(server.wait_for(server.ask<RangeResponse>(kv + "Range", range_of("a", "b"))).count() == 1);
-  CHECK(server.wait_for(server.ask<TxnResponse>(kv + "Txn", Txn().then(range_of("a")).request()))
-            .succeeded());
-  CHECK_FALSE(large->status);
-  CHECK_FALSE(large_in_sum->status);
-
-  held.reset();
-  CHECK(server.wait_for(large).kvs_size() == 3);
-  CHECK(server.wait_for(large_in_sum).responses_size() == 2);
-}
-
-TEST_CASE("A range that its client has given up does not wait for room", "[kvstore][rpc]") {
+TEST_CASE("A range that its client has given up leaves its queue", "[kvstore][rpc]") {
   LoneServer server;
   Readers& readers = server.context().readers;
-  must(server.machine.put("b", std::string(2 * Readers::kSmallBytes, 'v')));
-  const auto held = readers.hold("a client", Readers::Limits().held_bytes);
+  must(server.machine.put("b", std::string(300'000, 'v')));
+  const BusyLane busy(readers, Readers::Kind::page, 2);
   const auto asked = server.ask<RangeResponse>("/etcdserverpb.KV/Range", range_of("a", "c"));
 
   server.run_until([&] { return readers.waiting_scans() == 1; });

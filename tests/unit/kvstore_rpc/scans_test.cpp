@@ -1,34 +1,117 @@
-// Cheap work beside expensive reads, and the memory for the responses to writes.
+// Cheap work beside expensive reads, and responses under a memory limit.
 #include <catch2/catch.hpp>
 
+#include "busy_lane.hpp"
 #include "lone_server.hpp"
 #include "metrics/read_storms.hpp"
 #include "rpc/kv/scan.hpp"
-#include "rpc/kv/write_room.hpp"
 
 namespace kvstore::test {
 
-TEST_CASE("A client with unread lists gets its small reads and writes at once", "[kvstore][rpc]") {
-  LoneServer server;
-  server.context().quota = std::make_shared<Quota>(1 << 30);
-  must(server.machine.put("large", std::string(2 * Readers::kSmallBytes, 'v')));
-  auto held = server.context().readers.hold("a client", Readers::Limits().held_bytes);
-  const std::string kv = "/etcdserverpb.KV/";
-  const auto write_and_get = [&](const char* key) {
-    return server.ask<TxnResponse>(kv + "Txn",
-                                   Txn().then(put_of("b")).then(range_of(key)).request());
+namespace {
+
+constexpr Readers::Limits kLittleMemory = {.piece_bytes = 1 << 20, .whole_bytes = 2 << 20};
+
+/// Returns a list whose client has read nothing yet.
+std::shared_ptr<Asked<RangeResponse>> stalled_list(LoneServer& server,
+                                                   const RangeRequest& request) {
+  auto asked = server.ask<RangeResponse>("/etcdserverpb.KV/Range", request);
+  asked->is_stalled = true;
+  server.run_until([&] { return !asked->unread.empty(); });
+  return asked;
+}
+
+void put_many(LoneServer& server, int count, std::size_t bytes) {
+  for (int number = 0; number < count; ++number)
+    must(server.machine.put("k" + std::to_string(number), std::string(bytes, 'v')));
+}
+
+}  // namespace
+
+TEST_CASE("Stalled lists stay within their memory, hold up nobody, and go on later",
+          "[kvstore][rpc]") {
+  LoneServer server(kLittleMemory);
+  put_many(server, 30, 100'000);
+  const RangeRequest all = range_of("k", "l");
+  const std::string expected = server.machine.read(all).value().kvs(29).SerializeAsString();
+  std::vector<std::shared_ptr<Asked<RangeResponse>>> stalled(40);
+  for (auto& each : stalled)
+    each = stalled_list(server, all);
+  DeleteRangeRequest deletion = delete_of("k", "l");
+  deletion.set_prev_kv(true);
+
+  const auto listed = server.wait_for(server.ask<RangeResponse>("/etcdserverpb.KV/Range", all));
+  const auto deleted =
+      server.wait_for(server.ask<DeleteRangeResponse>("/etcdserverpb.KV/DeleteRange", deletion));
+  must(server.machine.compact(deleted.header().revision()));
+  server.machine.wait_until_compacted(deleted.header().revision());
+
+  CHECK(server.context().readers.used_bytes() <= kLittleMemory.piece_bytes);
+  CHECK((listed.kvs(29).SerializeAsString() == expected));
+  CHECK((deleted.prev_kvs(29).SerializeAsString() == expected));
+  for (const auto& each : stalled) {
+    each->read_on();
+    CHECK((server.wait_for(each).SerializeAsString() == listed.SerializeAsString()));
+  }
+}
+
+TEST_CASE("A list fails if its client reads nothing long after a compaction", "[kvstore][rpc]") {
+  LoneServer server(kLittleMemory);
+  put_many(server, 30, 100'000);
+  const auto stalled = stalled_list(server, range_of("k", "l"));
+  must(server.machine.compact(server.machine.put("k1", "").value().header().revision()));
+
+  std::chrono::steady_clock::time_point now;
+  for (int second = 0; second < 40; ++second)
+    (*server.machine).kept_views().tick(now += std::chrono::seconds(1), [] { return false; });
+  stalled->read_on();
+
+  CHECK(server.refusal_of(stalled).code == StatusCode::out_of_range);
+}
+
+TEST_CASE("Sorted lists take turns with their memory, and none is dropped", "[kvstore][rpc]") {
+  LoneServer server(kLittleMemory);
+  put_many(server, 5000, 500);
+  RangeRequest descending = range_of("k", "l");
+  descending.set_sort_order(RangeRequest::DESCEND);
+  Readers& readers = server.context().readers;
+  std::vector<std::shared_ptr<Asked<RangeResponse>>> lists(8);
+  for (auto& each : lists) {
+    each = server.ask<RangeResponse>("/etcdserverpb.KV/Range", descending);
+    each->is_stalled = &each != &lists.back();
+  }
+
+  std::chrono::steady_clock::time_point now;
+  server.run_until([&] {
+    readers.tick(now += std::chrono::seconds(1));
+    return lists.back()->status.has_value();
+  });
+
+  for (const auto& each : lists) {
+    each->read_on();
+    CHECK((shown(server.wait_for(each)) == shown(server.machine.read(descending).value())));
+  }
+}
+
+TEST_CASE("A response that cannot be divided is refused above its share, and counted",
+          "[kvstore][rpc]") {
+  LoneServer server(kLittleMemory);
+  server.context().memory.limit_bytes = platform::MemoryBudget::kSmallestLimit;
+  server.provide_lease(7);
+  etcdserverpb::LeaseTimeToLiveRequest lease;
+  lease.set_id(7);
+  lease.set_keys(true);
+  const auto ask_with_another_key = [&](char name) {
+    PutRequest put = put_of(std::string(700'000, name));
+    put.set_lease(7);
+    must(server.machine.put(put));
+    return server.refusal_of(server.ask<etcdserverpb::LeaseTimeToLiveResponse>(
+        "/etcdserverpb.Lease/LeaseTimeToLive", lease));
   };
 
-  const auto large_read = server.ask<RangeResponse>(kv + "Range", range_of("large"));
-  const auto large_write = write_and_get("large");
-  server.run_until([&] { return server.context().readers.waiting_scans() == 2; });
-  CHECK(server.refusal_of(server.ask<PutResponse>(kv + "Put", put_of("a"))).is_ok());
-  CHECK(server.wait_for(write_and_get("a")).succeeded());
-  CHECK(server.wait_for(server.ask<RangeResponse>(kv + "Range", range_of("a", "c"))).count() == 2);
-
-  held.reset();
-  CHECK(server.wait_for(large_read).count() == 1);
-  CHECK(server.wait_for(large_write).responses(1).response_range().count() == 1);
+  CHECK(ask_with_another_key('a').is_ok());
+  CHECK_THAT(ask_with_another_key('b').text, Catch::Contains("--memory-limit-bytes"));
+  CHECK(server.context().memory_refusals->count() == 1);
 }
 
 TEST_CASE("A small stream and the keys of a lease do not wait for pages", "[kvstore][rpc]") {
@@ -44,7 +127,7 @@ TEST_CASE("A small stream and the keys of a lease do not wait for pages", "[kvst
   };
   RangeRequest count = range_of("k", "l");
   count.set_count_only(true);
-  auto held = server.context().readers.hold("a client", Readers::Limits().held_bytes);
+  std::optional<BusyLane> held(std::in_place, server.context().readers, Readers::Kind::page, 2);
 
   const auto large = stream(count);
   const auto small = stream(range_of("k0", "k1"));
@@ -70,7 +153,7 @@ TEST_CASE("A long read ends when its client leaves, and is remembered as long", 
         std::make_shared<Asked<RangeResponse>>(io.get_executor(), ClientInfo{"a client"});
     int attempts = 0;
     int records = 0;
-    const auto read = [&](Meter& meter) {
+    const auto read = [&](Meter& meter, Readers::Kind) {
       ++attempts;
       for (records = 0; records < 1'000'000; ++records, meter.visit()) {
         if (records == 50'000) asked->go_away();
@@ -87,59 +170,13 @@ TEST_CASE("A long read ends when its client leaves, and is remembered as long", 
   }
 }
 
-TEST_CASE("A write whose response can never fit is refused before it is done", "[kvstore][rpc]") {
-  LoneServer server;
-  for (const char* key : {"a", "b", "c"})
-    must(server.machine.put(key, std::string(1'000'000, 'v')));
-  server.context().memory.limit_bytes = platform::MemoryBudget::kSmallestLimit;
-  (*server.machine).limit_responses(5'000'000);
-  DeleteRangeRequest deletion = delete_of("a", "d");
-  deletion.set_prev_kv(true);
-  const std::string kv = "/etcdserverpb.KV/";
-
-  CHECK_THAT(server.refusal_of(server.ask<DeleteRangeResponse>(kv + "DeleteRange", deletion)).text,
-             Catch::Contains("--memory-limit-bytes"));
-  CHECK(server
-            .refusal_of(
-                server.ask<TxnResponse>(kv + "Txn", Txn().then(Txn().then(deletion)).request()))
-            .code == StatusCode::resource_exhausted);
-  CHECK(server.wait_for(server.ask<TxnResponse>(kv + "Txn", Txn().otherwise(deletion).request()))
-            .succeeded());
-
-  deletion.set_range_end("c");
-  CHECK(server.wait_for(server.ask<DeleteRangeResponse>(kv + "DeleteRange", deletion))
-            .prev_kvs_size() == 2);
-}
-
-TEST_CASE("Only a few writes that return a value go without a measurement", "[kvstore][rpc]") {
-  boost::asio::io_context io;
-  LoneServer server;
-  const Asked<DeleteRangeResponse> call(io.get_executor(), server.client);
-  Command deletion = command_of(delete_of("a"));
-  deletion.mutable_delete_range()->set_prev_kv(true);
-  const auto room = [&] { return room_for_any_response(server.context(), call, deletion); };
-  (*server.machine).limit_responses(4 * server.context().max_request_bytes);
-
-  auto first = room();
-  const auto second = room();
-
-  CHECK((first && second && !room()));
-  CHECK(room_for_any_response(server.context(), call, command_of(put_of("a"))));
-  must(server.machine.put("a", "value"));
-  const auto measured =
-      server.ask<DeleteRangeResponse>("/etcdserverpb.KV/DeleteRange", deletion.delete_range());
-  CHECK(server.wait_for(measured).prev_kvs_size() == 1);
-  first.reset();
-  CHECK(room());
-}
-
 TEST_CASE("The metrics name the client and the prefix of a storm while it lasts",
           "[kvstore][rpc]") {
   LoneServer server;
   boost::asio::io_context io;
   raftkit::Metrics metrics;
   Readers& readers = server.context().readers;
-  auto held = readers.hold("frozen", Readers::Limits().held_bytes);
+  std::optional<BusyLane> held(std::in_place, readers, Readers::Kind::range, 2);
   readers.async_read(Readers::Kind::range, "waiting", [](raftkit::error_code) {});
   const ReadStorms storms(io, metrics, server.context());
   for (int number = 0; number < 200; ++number)

@@ -1,5 +1,5 @@
 // Watch streams whose clients send requests faster than they read the answers.
-#include "rpc/watch_service.hpp"
+#include "rpc/kv/watch_service.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,5 +1,6 @@
 // The methods of gRPC, called with JSON over HTTP/1.1.
 #include <atomic>
+#include <sstream>
 
 #include <catch2/catch.hpp>
 
@@ -176,45 +177,39 @@ TEST_CASE("Large messages pass in both directions", "[kvstore][gateway]") {
   const std::string key(1'500'000, 'A');  // in base64
   const std::string answer =
       server.ask(post("/v3/kv/range", R"({"key":")" + key + R"("})", kClose));
-  CHECK(body_of(answer) == R"({"kvs":[{"key":")" + key + R"("}]})");
+  std::string joined;
+  std::istringstream chunks(body_of(answer));
+  for (std::string size, chunk; chunks >> size >> chunk;)
+    joined += chunk;
+  CHECK((joined == R"({"kvs":[{"key":")" + key + R"("}]})"));
 }
 
-TEST_CASE("A connection is closed if its answer is past the deadline while a range waits",
-          "[kvstore][gateway]") {
+TEST_CASE("An answer that fails in its middle does not look complete", "[kvstore][gateway]") {
   boost::asio::io_context io;
   Methods methods;
   methods.add("/etcdserverpb.KV/Range",
               Rule::anyone,
               {.answer = [](const std::shared_ptr<Call>& call, std::string_view) {
                 etcdserverpb::RangeResponse response;
-                response.add_kvs()->set_value(std::string(std::size_t{9} << 20, 'v'));
-                call->send(response);
-                call->finish({});
+                response.add_kvs()->set_value(std::string(200'000, 'v'));
+                const auto bytes = raftkit::Bytes::copy_of(response.SerializeAsString());
+                call->begin_message(bytes.size());
+                call->send_piece(bytes.slice(0, 100'000));
+                call->finish({StatusCode::data_loss, "damaged"});
               }});
-  const auto readers = std::make_shared<Readers>(Readers::Limits{.held_bytes = 1});
-  JsonGateway gateway(io.get_executor(), methods, *readers);
+  Readers readers({});
+  JsonGateway gateway(io.get_executor(), methods, readers);
   gateway.open();
   const HttpSite site{{}, &gateway};
   HttpClientConnection client(io, site);
-  client.send(post("/v3/kv/range", "{}", kClose));
 
-  // Ranges keep coming and time passes, until the response has taken memory and has lost it.
-  bool was_held = false;
-  for (std::chrono::steady_clock::time_point now; !was_held || readers->used_bytes() > 0;
-       now += std::chrono::seconds(1)) {
-    readers->async_read(Readers::Kind::range, "other", [](raftkit::error_code) {});
-    io.restart();
-    io.run_for(std::chrono::milliseconds(1));
-    was_held = was_held || readers->used_bytes() > 0;
-    readers->tick(now);
-  }
-  readers->stop();
-  readers->join();
+  client.send(post("/v3/kv/range", "{}", kClose));
   client.read();
-  io.restart();
   io.run();
 
-  CHECK(client.answer.size() < std::size_t{12} << 20);
+  CHECK_THAT(client.answer, Catch::Contains("Transfer-Encoding: chunked"));
+  CHECK_THAT(client.answer, !Catch::EndsWith("0\r\n\r\n"));
+  CHECK(readers.used_bytes() == 0);
 }
 
 TEST_CASE("A stream has an answer on each line, in order, and an error last",

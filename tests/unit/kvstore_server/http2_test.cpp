@@ -26,7 +26,7 @@ struct Site {
   Methods methods;
   std::vector<std::shared_ptr<Call>> calls;
   HttpSite site{{{"/health", constant_page({boost::beast::http::status::ok, "text/plain", "ok"})}}};
-  std::shared_ptr<Readers> readers = std::make_shared<Readers>(Readers::Limits{.held_bytes = 1});
+  std::shared_ptr<Readers> readers = std::make_shared<Readers>(Readers::Limits{});
   Client client;
   JsonGateway gateway{client.io.get_executor(), methods, *readers};
 
@@ -176,17 +176,18 @@ TEST_CASE("A half-read answer does not hold up the other HTTP/2 requests", "[kvs
   CHECK(server.status(server.request("GET", "/health")) == "200");
 }
 
-TEST_CASE("An unread JSON stream does not count among the answers that may be dropped",
-          "[kvstore][gateway]") {
+TEST_CASE("An unread JSON stream has only a slice of its message as text", "[kvstore][gateway]") {
   Site server;
   server.client.set_window(1000);
   const auto stream = server.request("POST", "/v3/watch", "{}");
   etcdserverpb::WatchResponse response;
-  response.set_cancel_reason(std::string(std::size_t{1} << 20, 'r'));
+  response.add_events()->mutable_kv()->set_value(std::string(std::size_t{1} << 20, 'v'));
   server.calls.front()->send(response);
   server.run_until_answered(stream);
 
-  CHECK(server.readers->used_bytes() == 0);
+  CHECK(server.readers->used_bytes() > 0);
+  CHECK(server.readers->used_bytes() < 200'000);
+  CHECK(server.calls.front()->waiting_bytes() < 1'100'000);
 }
 
 TEST_CASE("JSON streams over HTTP/2 are waiting calls, and end with their client",

@@ -1,8 +1,13 @@
 // Messages in JSON, as etcd's gateway reads and writes them.
 #include "json/json.hpp"
 
-#include <catch2/catch.hpp>
+#include <random>
 
+#include <catch2/catch.hpp>
+#include <google/protobuf/unknown_field_set.h>
+#include <google/protobuf/util/json_util.h>
+
+#include "json/json_printer.hpp"
 #include "proto/rpc.pb.h"
 
 namespace kvstore::test {
@@ -16,8 +21,42 @@ Message read(const std::string& object) {
   return message;
 }
 
-std::string write(const google::protobuf::Message& message) {
-  return json::from_message(message.SerializeAsString(), *message.GetDescriptor()).value();
+std::string write(const google::protobuf::Message& message, std::size_t step = 1) {
+  const std::string bytes = message.SerializeAsString();
+  std::string text;
+  json::Printer printer(*message.GetDescriptor(), bytes.size(), text);
+  for (std::size_t at = 0; at < bytes.size(); at += step)
+    REQUIRE(printer.add(std::string_view(bytes).substr(at, step), text));
+  REQUIRE(printer.is_done());
+  return text;
+}
+
+/// Gives each field a random value, or none.
+void fill_randomly(google::protobuf::Message& message, std::mt19937_64& random, int depth) {
+  using Field = google::protobuf::FieldDescriptor;
+  const auto& access = *message.GetReflection();
+  for (int index = 0; index < message.GetDescriptor()->field_count(); ++index) {
+    const Field* field = message.GetDescriptor()->field(index);
+    for (std::uint64_t count = random() % 3; count > 0; --count) {
+      const std::uint64_t number = random() >> random() % 64;
+      const std::string text(number % 7, field->type() == Field::TYPE_BYTES ? '\xfb' : '"');
+      if (field->message_type() != nullptr) {
+        if (depth == 0) break;
+        fill_randomly(field->is_repeated() ? *access.AddMessage(&message, field)
+                                           : *access.MutableMessage(&message, field),
+                      random,
+                      depth - 1);
+      } else if (field->cpp_type() == Field::CPPTYPE_STRING) {
+        field->is_repeated() ? access.AddString(&message, field, text)
+                             : access.SetString(&message, field, text);
+      } else {
+        google::protobuf::UnknownFieldSet encoded;
+        encoded.AddVarint(field->number(), field->enum_type() == nullptr ? number : number % 5);
+        std::string bytes;
+        REQUIRE((encoded.SerializeToString(&bytes) && message.MergeFromString(bytes)));
+      }
+    }
+  }
 }
 
 template <class Message>
@@ -41,6 +80,26 @@ TEST_CASE("Fields are called as in etcd's protocol, and nothing is left out", "[
   etcdserverpb::AlarmResponse alarm;
   alarm.add_alarms()->set_alarm(etcdserverpb::NOSPACE);
   CHECK(write(alarm) == R"({"alarms":[{"alarm":"NOSPACE"}]})");
+}
+
+TEST_CASE("Every response is printed as protobuf prints it, however it is divided",
+          "[kvstore][json]") {
+  namespace pb = google::protobuf;
+  std::mt19937_64 random(Catch::rngSeed());
+  pb::util::JsonPrintOptions options;
+  options.preserve_proto_field_names = true;
+  const pb::FileDescriptor& file = *etcdserverpb::RangeResponse::descriptor()->file();
+  for (int round = 0; round < 50 * file.message_type_count(); ++round) {
+    const pb::Descriptor* type = file.message_type(round % file.message_type_count());
+    if (!std::string(type->name()).ends_with("Response")) continue;
+    const std::unique_ptr<pb::Message> message(
+        pb::MessageFactory::generated_factory()->GetPrototype(type)->New());
+    fill_randomly(*message, random, 4);
+
+    std::string expected;
+    REQUIRE(pb::util::MessageToJsonString(*message, &expected, options).ok());
+    REQUIRE(write(*message, 1 + random() % 20) == expected);
+  }
 }
 
 TEST_CASE("Names and numbers are understood in each of their forms", "[kvstore][json]") {

@@ -44,8 +44,12 @@ class Port {
   explicit Port(const Options& options) : budget_(options.descriptor_limit) {
     ClientListener::Handlers handlers;
     if (options.serves_grpc)
-      handlers.grpc = [this](raftkit::Stream stream) { grpc.emplace(std::move(stream)); };
-    handlers.http = [this](raftkit::Stream stream) { http.emplace(std::move(stream)); };
+      handlers.grpc = [this](raftkit::Stream stream, const ClientListener::Place&) {
+        grpc.emplace(std::move(stream));
+      };
+    handlers.http = [this](raftkit::Stream stream, const ClientListener::Place&) {
+      http.emplace(std::move(stream));
+    };
     listener = std::make_shared<ClientListener>(io, gate_, handlers);
     const auto listening = listener->listen(url_of(options.url));
     if (!listening) refusal = listening.error().message();

@@ -158,7 +158,7 @@ TEST_CASE("Streams whose watchers get the same message share it", "[watch]") {
     (void)client->take_all();
   }
   must(watched.machine.put("a", "1"));
-  CHECK(one.stream().take().value() == other.stream().take().value());
+  CHECK(one.stream().take().value().bytes == other.stream().take().value().bytes);
 }
 
 TEST_CASE("Long messages are cut between events for clients that ask for fragments", "[watch]") {

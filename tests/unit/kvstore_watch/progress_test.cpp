@@ -146,7 +146,7 @@ TEST_CASE("Progress is never confirmed at an older revision than the client may 
 
   registry->committed(machine.view()->position(), std::nullopt);
   WatchResponse response;
-  REQUIRE(response.ParseFromString(*stream.take().value()));
+  REQUIRE(response.ParseFromString(*stream.take().value().bytes));
   CHECK(text_of(response) == "-1@2");
 }
 

@@ -81,62 +81,57 @@ TEST_CASE("Many streams that do not read hold little of the history, and miss no
   CHECK(unread_events_of_another_stream(clients) == puts);
 }
 
-TEST_CASE("Under a memory limit a large revision waits, and one that can never fit cancels",
+TEST_CASE("Streams that do not read hold little, and no other stream waits for them",
           "[watch][slow]") {
-  Watched watched([](DispatcherOptions& options) {
-    options.held_history_bytes = 10'000;
-    options.max_revision_bytes = 100'000;
-  });
-  must(watched.machine.put("large", std::string(40'000, 'v')));
-  must(watched.machine.put("too large", std::string(60'000, 'v')));
-  std::deque<Client> clients;
-  for (const char* key : {"too large", "large", "large"}) {
-    clients.emplace_back(*watched.dispatcher).create(watch_of(key, "", 2));
-    (void)clients.back().take();
-    watched.reads.run_all();
-  }
-  CHECK(watched.dispatcher->counters().watchers == 2);
-  CHECK(watched.dispatcher->counters().pending_events == 1);
+  Watched watched([](DispatcherOptions& options) { options.held_history_bytes = 1'000'000; });
+  std::deque<Client> stalled;
+  const std::string value(100'000, 'v');
+  for (int number = 0; number < 50; ++number)
+    stalled.emplace_back(*watched.dispatcher).create(watch_of(std::to_string(number)));
+  Client quick(*watched.dispatcher);
+  quick.create(watch_of("0", ":"));
+  (void)quick.take_all();
 
-  CHECK_THAT(clients[0].take().value().cancel_reason(), Catch::Contains("memory limit"));
-  CHECK(clients[1].take().value().events_size() == 1);
-  watched.dispatcher->tick({});
-  CHECK(catch_up(watched, clients[2]) == std::vector<std::int64_t>{2});
+  for (int number = 0; number < 50; ++number) {
+    must(watched.machine.put(std::to_string(number), value));
+    watched.reads.run_all();
+    REQUIRE(quick.take().value().events(0).kv().value() == value);
+  }
+
+  int streamed = 0;
+  for (Client& each : stalled) {
+    CHECK(catch_up(watched, each).size() == 1);
+    streamed += each.large_revisions;
+  }
+  CHECK(streamed >= 45);
 }
 
-TEST_CASE("Under a memory limit streams that do not read hold little, and give way to the others",
-          "[watch][slow]") {
-  Watched watched([](DispatcherOptions& options) {
-    options.held_history_bytes = 100'000;
-    options.max_revision_bytes = 1'000'000;
-  });
-  std::deque<Client> clients;
-  for (const char* key : {"a", "b", "c", "d", "e"}) {
-    clients.emplace_back(*watched.dispatcher).create(watch_of(key));
-    (void)clients.back().take_all();
-    if (clients.size() > 1) must(watched.machine.put(key, std::string(110'000, 'v')));
-  }
-  const auto tick = [&](int seconds) {
-    watched.dispatcher->tick(std::chrono::steady_clock::time_point(std::chrono::seconds(seconds)));
+TEST_CASE("A revision that is streamed has the fragments of one that is loaded", "[watch][slow]") {
+  const std::size_t step_bytes = GENERATE(0U, 1U);
+  const auto fragments = [&](std::size_t loaded_bytes) {
+    Watched watched(step_bytes, [&](DispatcherOptions& options) {
+      options.max_message_bytes = 500;
+      options.held_history_bytes = options.small_message_bytes = loaded_bytes;
+    });
+    for (int number = 10; number < 99; ++number)
+      must(watched.machine.put(std::to_string(number), std::string(50, 'v')));
+    must(watched.machine.erase("1", ":"));
+    for (const char* key : {"90", "50", "51", "97", "20"})
+      must(watched.machine.put(key, "moved ahead"));
+    Client client(*watched.dispatcher);
+    WatchCreateRequest request = with_previous(watch_of("15", "95", 91));
+    request.set_fragment(true);
+    request.add_filters(WatchCreateRequest::NOPUT);
+    client.create(request);
+    watched.reads.run_all();
+    const Texts texts = client.take_all();
+    CHECK(client.large_revisions == (loaded_bytes == 1 ? 1 : 0));
+    return texts;
   };
-  CHECK(watched.dispatcher->counters().pending_events == 2);
-  must(watched.machine.put("a", "small"));
-  CHECK(clients[0].take_all().size() == 1);
 
-  tick(0);
-  tick(2);
-  CHECK_FALSE(clients[1].stream().is_overdue());
-  const int calls = clients[1].calls();
-  tick(4);
-
-  CHECK(clients[1].calls() == calls + 1);
-  for (std::size_t each = 0; each < clients.size(); ++each) {
-    CHECK(clients[each].stream().is_overdue() == (each == 1 || each == 2));
-    if (clients[each].stream().is_overdue()) clients[each].stream().close();
-  }
-  tick(5);
-  CHECK(catch_up(watched, clients[3]) == std::vector<std::int64_t>{4});
-  CHECK(clients[4].take().value().events(0).kv().mod_revision() == 5);
+  const Texts loaded = fragments(1'000'000);
+  CHECK(loaded.size() > 10);
+  CHECK(fragments(1) == loaded);
 }
 
 TEST_CASE("A message may be larger than what may wait", "[watch][slow]") {

@@ -34,7 +34,7 @@ class Reader {
       const auto end = next_ + lasts_for_;
       while (next_ <= std::min<std::int64_t>(end, kRevisions + 1)) {
         if (const auto message = stream->take()) {
-          hear(**message);
+          hear(*message->bytes + (message->tail == nullptr ? "" : *message->tail));
         } else {
           while (!is_ready.exchange(false))
             std::this_thread::yield();

@@ -77,9 +77,13 @@ struct Audience {
 /// A leader whose commands reach the watched machine one by one, or as a snapshot.
 class Theatre {
  public:
-  Theatre(std::size_t step_bytes, std::size_t held_bytes)
-      : watched_(step_bytes,
-                 [&](DispatcherOptions& options) { options.held_bytes_per_stream = held_bytes; }) {
+  Theatre(std::size_t step_bytes, std::size_t held_bytes, std::size_t loaded_bytes)
+      : watched_(step_bytes, [&](DispatcherOptions& options) {
+          options.held_bytes_per_stream = held_bytes;
+          if (loaded_bytes == 0) return;
+          options.held_history_bytes = 2 * loaded_bytes;
+          options.small_message_bytes = loaded_bytes;
+        }) {
     for (int i = 0; i < kStreams; ++i)
       clients_.push_back(std::make_unique<Client>(*watched_.dispatcher));
   }
@@ -303,7 +307,9 @@ TEST_CASE("Every watcher sees each revision once, in order and whole, or is told
     const auto script = *deeds();
     const auto step_bytes = *rc::gen::element<std::size_t>(1, 0);
     const auto held_bytes = *rc::gen::element<std::size_t>(1, 300, 1'000'000);
-    Theatre theatre(step_bytes, held_bytes);
+    // Larger events are streamed from the history. 0 leaves the defaults.
+    const auto loaded_bytes = *rc::gen::element<std::size_t>(0, 1, 200);
+    Theatre theatre(step_bytes, held_bytes, loaded_bytes);
     for (const Deed& deed : script)
       theatre.take(deed);
     theatre.finish();

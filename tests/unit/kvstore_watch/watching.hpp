@@ -12,7 +12,9 @@
 #include <vector>
 
 #include "unit/kvstore/machine.hpp"
+#include "unit/kvstore/streaming.hpp"
 #include "watch/dispatcher.hpp"
+#include "watch/large_revision.hpp"
 
 namespace kvstore::test {
 
@@ -129,10 +131,19 @@ class Client {
   }
 
   [[nodiscard]] std::optional<WatchResponse> take() {
-    const auto message = stream_->take();
-    if (!message) return std::nullopt;
+    while (messages_.empty()) {
+      const auto taken = stream_->take();
+      if (!taken) return std::nullopt;
+      if (taken->large == nullptr) {
+        messages_.push_back(*taken->bytes + (taken->tail == nullptr ? "" : *taken->tail));
+      } else {
+        read_large(*taken->large, *taken->bytes);
+      }
+    }
     WatchResponse response;
-    if (!response.ParseFromString(**message)) throw std::runtime_error("not a WatchResponse");
+    if (!response.ParseFromString(messages_.front()))
+      throw std::runtime_error("not a WatchResponse");
+    messages_.pop_front();
     return response;
   }
   [[nodiscard]] Texts take_all() {
@@ -145,7 +156,22 @@ class Client {
   [[nodiscard]] Stream& stream() { return *stream_; }
   [[nodiscard]] int calls() const { return calls_; }
 
+  int large_revisions = 0;  ///< that it has taken
+
  private:
+  void read_large(const watch::LargeRevision& revision, const std::string& head) {
+    const std::size_t room = ++large_revisions % 2 == 0 ? 7 : 1000;
+    const auto view = [&] { return revision.view->use(); };
+    const MessageSource next = revision.messages(head);
+    for (bool has_more = true; has_more;) {
+      TightMeter meter(room);
+      auto message = next(*view(), meter).value();
+      if (message.size() > 0) messages_.push_back(drain(message, view, room).value());
+      has_more = message.has_successor;
+    }
+  }
+
+  std::deque<std::string> messages_;
   int calls_ = 0;
   std::shared_ptr<Stream> stream_;
 };

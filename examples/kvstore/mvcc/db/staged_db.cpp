@@ -140,9 +140,20 @@ void StagedDb::store_closed_stage(leveldb::WriteBatch& batch, Lock& lock) {
   set_layers({layers_->open, {}, std::move(stored)});
   ++stored_stages_;
   changed_.notify_all();
+  const std::lock_guard of_layers(layers_mutex_);
+  std::erase_if(outdated_, [](const auto& each) { return each.first.expired(); });
+  outdated_.emplace_back(closed, closed->bytes());
 }
 
 // --- reads
+
+std::size_t StagedDb::outdated_bytes() const {
+  const std::lock_guard lock(layers_mutex_);
+  std::size_t sum = 0;
+  for (const auto& [stage, bytes] : outdated_)
+    sum += stage.expired() ? 0 : bytes;
+  return sum;
+}
 
 std::shared_ptr<const Layers> StagedDb::layers() const {
   const std::lock_guard lock(layers_mutex_);

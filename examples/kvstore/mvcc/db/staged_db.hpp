@@ -10,6 +10,8 @@
 #include <mutex>
 #include <string>
 #include <thread>
+#include <utility>
+#include <vector>
 
 #include <leveldb/db.h>
 
@@ -49,6 +51,8 @@ class StagedDb final : public leveldb::DB {
   [[nodiscard]] leveldb::Status drain();
   /// The memory that the stages use.
   [[nodiscard]] std::size_t bytes() const;
+  /// The memory of the stages that LevelDB has received, and that snapshots still keep.
+  [[nodiscard]] std::size_t outdated_bytes() const;
 
   // NOLINTBEGIN(readability-identifier-naming): LevelDB's names
   leveldb::Status Write(const leveldb::WriteOptions& options, leveldb::WriteBatch* batch) override;
@@ -106,10 +110,11 @@ class StagedDb final : public leveldb::DB {
   const Limits limits_;
   const Barrier barrier_;
 
-  // Guards layers_ for readers, which must not wait for a write. Changing layers_ requires both
-  // this mutex and mutex_.
+  // Guards outdated_, and layers_ for readers, which must not wait for a write. Changing layers_
+  // requires both this mutex and mutex_.
   mutable std::mutex layers_mutex_;
   std::shared_ptr<const Layers> layers_;
+  std::vector<std::pair<std::weak_ptr<const Stage>, std::size_t>> outdated_;  // with their bytes
 
   // Guards additions to the open stage. It stays locked while a direct write waits, because a
   // staged write would overtake that write.

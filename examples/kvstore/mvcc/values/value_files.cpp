@@ -35,9 +35,10 @@ std::optional<std::uint32_t> value_file_number(std::string_view name) {
   return number;
 }
 
-Result<void> ValueFiles::read(std::string_view key,
-                              const ValueRef& ref,
-                              std::span<std::byte> out) const {
+Result<void> ValueFiles::read_part(std::string_view key,
+                                   const ValueRef& ref,
+                                   Progress& done,
+                                   std::span<std::byte> out) const {
   const auto damaged = [&](const std::string& how) {
     return damage->report(value_file_path(directory, ref.file) + ": the value of " +
                               std::to_string(ref.size) + " bytes at offset " +
@@ -46,19 +47,22 @@ Result<void> ValueFiles::read(std::string_view key,
   };
   const auto file = by_number.find(ref.file);
   if (file == by_number.end()) return missing(key, ref);
-  const auto count = file->second->read_at(ref.offset, out);
+  const auto count = file->second->read_at(ref.offset + done.bytes, out);
   if (!count && count.error() == Errc::not_found) return missing(key, ref);
   if (!count && count.error() == Errc::corrupt_data)
     return damaged("is unreadable: " + count.error().message());
   if (!count) return count.error();
   if (*count != out.size()) return damaged("extends past the end of the file");
-  if (raftkit::crc32c(out) != ref.checksum) return damaged("has a wrong checksum");
+  done = {done.bytes + out.size(), raftkit::crc32c(out, done.checksum)};
+  if (done.bytes == ref.size && done.checksum != ref.checksum)
+    return damaged("has a wrong checksum");
   return {};
 }
 
 Result<void> ValueFiles::read(std::string_view key, const ValueRef& ref, std::string& out) const {
   out.resize(ref.size);
-  return read(key, ref, std::as_writable_bytes(std::span(out)));
+  Progress done;
+  return read_part(key, ref, done, std::as_writable_bytes(std::span(out)));
 }
 
 }  // namespace kvstore::mvcc

@@ -34,12 +34,18 @@ struct ValueFiles {
   /// Reports that the file of the value of `key` is missing.
   [[nodiscard]] raftkit::Error missing(std::string_view key, const ValueRef& ref) const;
 
-  /// Reads the value of `key` into `out`, which has `ref.size` bytes, and verifies its checksum.
-  /// Errors: io_error · corrupt_data: the file is missing, too short or damaged.
-  [[nodiscard]] raftkit::Result<void> read(std::string_view key,
-                                           const ValueRef& ref,
-                                           std::span<std::byte> out) const;
-  /// Does the same, and resizes `out` first.
+  /// How much of a value has been read, and the checksum of that part.
+  struct Progress {
+    std::size_t bytes = 0;
+    std::uint32_t checksum = 0;
+  };
+  /// Fills `out` with the next part of the value of `key`, and verifies the checksum after the last
+  /// part. Errors: io_error · corrupt_data: the file is missing, too short or damaged.
+  [[nodiscard]] raftkit::Result<void> read_part(std::string_view key,
+                                                const ValueRef& ref,
+                                                Progress& done,
+                                                std::span<std::byte> out) const;
+  /// Does the same for the whole value, and resizes `out` first.
   [[nodiscard]] raftkit::Result<void> read(std::string_view key,
                                            const ValueRef& ref,
                                            std::string& out) const;

@@ -97,7 +97,7 @@ void GuardedStream::receive(std::string_view message) {
   if (is_refused_) return;
   if (waiting_.empty() && !needs_round()) return deliver(message);
   held_.account().is_known = judge_locally(context_, call_, needs_user) == auth::Verdict::allowed;
-  if (!held_.resize(waiting_bytes_ + message.size())) return refuse(held_.refusal());
+  if (!held_.resize(waiting_bytes_ + message.size())) return refuse(held_.refuse());
   waiting_.emplace_back(message);
   waiting_bytes_ += sizeof(std::string) + message.size();
   if (waiting_.size() == 1) start_round();

@@ -1,13 +1,16 @@
 #include "rpc/kv/kv_service.hpp"
 
+#include <type_traits>
+
 #include "auth/permissions.hpp"
+#include "responses/kv_responses.hpp"
 #include "rpc/access.hpp"
+#include "rpc/kv/message_sender.hpp"
 #include "rpc/kv/range_stream.hpp"
 #include "rpc/kv/scan.hpp"
-#include "rpc/kv/write_room.hpp"
 #include "rpc/propose.hpp"
 #include "rpc/quota_check.hpp"
-#include "state_machine/range_encoding.hpp"
+#include "state_machine/auth_commands.hpp"
 #include "state_machine/reads.hpp"
 #include "state_machine/space.hpp"
 #include "state_machine/validate.hpp"
@@ -32,50 +35,31 @@ auto check_of(const Call& call) {
   return [&call](const auth::Rights& rights) { return auth::judge(rights, call.request); };
 }
 
-template <class Call>
-void finish_read(const ServiceContext& context, Call& call, typename Call::Response response) {
-  context.state_machine.operation_counts().add(response);
-  call.response.Swap(&response);
-  call.finish();
+etcdserverpb::ResponseHeader header_of(const ServiceContext& context) {
+  etcdserverpb::ResponseHeader header;
+  context.complete(header, context.replica.status());
+  return header;
 }
 
-raftkit::Result<void> answer_key(const ServiceContext& context,
-                                 const mvcc::View& view,
-                                 RangeCall& call,
-                                 Meter& meter) {
-  auto found = view.get(call.request.key(), view.revision());
+/// Answers a request for one key, and caches the key, unless it is too large for that.
+raftkit::Result<std::optional<StreamedMessage>> answer_small_key(
+    const ServiceContext& context,
+    const mvcc::View& view,
+    const etcdserverpb::RangeRequest& request) {
+  auto found = view.get(request.key(), view.revision());
   if (!found) return found.error();
-  if (*found && !call.request.count_only() && !call.request.keys_only()) {
-    meter.take((*found)->view().value_size());
-    if (auto loaded = load_value(view.values(), **found); !loaded) return loaded;
+  if (*found && !request.count_only() && !request.keys_only()) {
+    if ((*found)->view().value_size() > mvcc::KeyCache::kLargestBytes)
+      return std::optional<StreamedMessage>();
+    if (auto loaded = load_value(view.values(), **found); !loaded) return loaded.error();
     context.state_machine.key_cache().remember((*found)->view(), view.revision());
   }
-  finish_read(context, call, answer_point_read(call.request, *found, view.revision()));
-  return {};
-}
-
-/// Finishes the call, unless it returns an error.
-raftkit::Result<void> answer_from_store(const ServiceContext& context,
-                                        const mvcc::View& view,
-                                        RangeCall& call,
-                                        Meter& meter) {
-  if (is_point_read(call.request)) return answer_key(context, view, call, meter);
-  RangeEncoder encoder(view.values(), meter);
-  auto rest = evaluate(view, call.request, &meter, &encoder);
-  if (!rest) return rest.error();
-  context.state_machine.operation_counts().add(*rest);
-  context.complete(*rest->mutable_header(), context.replica.status());
-  call.finish_encoded(std::move(encoder).finish(*std::move(rest)));
-  return {};
-}
-raftkit::Result<void> answer_from_store(const ServiceContext& context,
-                                        const mvcc::View& view,
-                                        TxnCall& call,
-                                        Meter& meter) {
-  auto response = evaluate(view, call.request, &meter);
-  if (!response) return response.error();
-  finish_read(context, call, *std::move(response));
-  return {};
+  auto response = answer_point_read(request, *found, view.revision());
+  context.complete(*response.mutable_header(), context.replica.status());
+  context.state_machine.operation_counts().add(response);
+  std::optional<StreamedMessage> message(std::in_place);
+  message->append(response.SerializeAsString());
+  return message;
 }
 
 /// False: the store has to be read, which this thread must not do.
@@ -89,8 +73,6 @@ bool answer_from_memory(const ServiceContext& context, RangeCall& call) {
     return false;
   const auto found = state.key_cache().find(call.request.key(), revision);
   if (!found) return false;
-  if (found->value.size() > Readers::kSmallBytes && !context.readers.has_room(call.client()))
-    return false;
   call.response = answer_point_read(call.request, found, revision);
   state.operation_counts().add(call.response);
   call.finish();
@@ -100,18 +82,30 @@ bool answer_from_memory(const ServiceContext&, TxnCall&) {
   return false;
 }
 
-/// Answers a request that changes nothing from the state as it is now.
+/// Begins the response to a request that changes nothing.
 template <class Call>
-void answer_now(const ServiceContext& context, Call& call, Meter& meter) {
+raftkit::Result<StreamedMessage> answer_from_store(const ServiceContext& context,
+                                                   const Call& call,
+                                                   const mvcc::View& view,
+                                                   Meter& meter) {
   // The check and the read see the same state.
-  const auto view = context.state_machine.view();
-  const Status refusal =
-      report(context,
-             *call.untyped(),
-             auth::judge({*view->position().policy, call.untyped()->caller()}, call.request));
-  if (!refusal.is_ok()) return call.finish(refusal);
-  if (auto answered = answer_from_store(context, *view, call, meter); !answered)
-    call.finish(to_status(answered.error()));
+  const auth::Verdict verdict =
+      auth::judge({*view.position().policy, call.untyped()->caller()}, call.request);
+  if (verdict != auth::Verdict::allowed) return make_error(to_request_error(verdict));
+  constexpr bool is_range = std::is_same_v<Call, RangeCall>;
+  if constexpr (is_range) {
+    if (is_point_read(call.request)) {
+      auto small = answer_small_key(context, view, call.request);
+      if (!small) return small.error();
+      if (*small) return **std::move(small);
+    }
+  }
+  KvResponses responses(view, meter, header_of(context));
+  auto message = responses.of(call.request);
+  if (!message) return message;
+  context.state_machine.operation_counts().add_ranges(responses.ranges());
+  if (!is_range) context.state_machine.operation_counts().add_transaction();
+  return message;
 }
 
 enum class Consistency { linearizable, serializable };
@@ -137,10 +131,13 @@ void read(const ServiceContext& context, Consistency consistency, std::shared_pt
   const auto answer = [&context, call](error_code unable) {
     if (unable) return call->finish(to_status(Error(unable)));
     if (answer_from_memory(context, *call)) return;
-    Scan scan{call->untyped(),
-              [&context, call](Meter& meter) { answer_now(context, *call, meter); }};
+    Scan scan{call->untyped()};
     describe_scan(call->request, scan);
-    start_scan(context, std::move(scan));
+    send_messages(context,
+                  std::move(scan),
+                  {.source = [&context, call](const mvcc::View& view, Meter& meter) {
+                    return answer_from_store(context, *call, view, meter);
+                  }});
   };
   // A bad token is refused at once. Any other refusal waits for a round, even that of a
   // serializable read, because this member may lag behind a grant.
@@ -165,16 +162,29 @@ void if_admitted(const ServiceContext& context,
   });
 }
 
+/// The write has taken effect, so no error may suggest that it has not.
+Status status_of_deferred(const Error& error) {
+  if (error == raftkit::Errc::corrupt_data) return to_status(RequestError::damaged_response);
+  const bool is_compacted = request_error(error) == RequestError::compacted;
+  return is_compacted ? to_status(RequestError::omitted_response) : to_status(error);
+}
+
+void send_deferred(const ServiceContext& context,
+                   std::shared_ptr<Call> call,
+                   DeferredResponse deferred) {
+  auto view = std::move(deferred.view);
+  const auto source = [&context, deferred](const mvcc::View& from, Meter& meter) {
+    return KvResponses(from, meter, header_of(context)).of(deferred);
+  };
+  send_messages(context,
+                {.call = std::move(call), .is_accepted = true},
+                {.source = source, .view = std::move(view), .status_of = status_of_deferred});
+}
+
 template <class Call>
-void propose_within_memory(const ServiceContext& context,
-                           Command& command,
-                           const std::shared_ptr<Call>& call) {
-  if (auto room = room_for_any_response(context, *call->untyped(), command))
-    return propose(context, command, call, [call, room = *std::move(room)] { call->finish(); });
-  const auto kept = std::make_shared<Command>(std::move(command));
-  reserve_room(context, call->untyped(), kept, [&context, call, kept](const auto& room) {
-    propose(context, *kept, call, [call, room] { call->finish(); });
-  });
+void write(const ServiceContext& context, Command& command, const std::shared_ptr<Call>& call) {
+  propose(
+      context, command, call, [call] { call->finish(); }, send_deferred);
 }
 
 void range(const ServiceContext& context, const std::shared_ptr<RangeCall>& call) {
@@ -189,7 +199,7 @@ void put(const ServiceContext& context, const std::shared_ptr<PutCall>& call) {
   if_admitted(context, call, space_of(call->request), [&context, call] {
     Command command;
     command.mutable_put()->Swap(&call->request);
-    propose_within_memory(context, command, call);
+    write(context, command, call);
   });
 }
 
@@ -198,7 +208,7 @@ void erase(const ServiceContext& context, const std::shared_ptr<DeleteRangeCall>
   if_admitted(context, call, 0, [&context, call] {
     Command command;
     command.mutable_delete_range()->Swap(&call->request);
-    propose_within_memory(context, command, call);
+    write(context, command, call);
   });
 }
 
@@ -214,7 +224,7 @@ void transact(const ServiceContext& context, const std::shared_ptr<TxnCall>& cal
   if_admitted(context, call, space_of(call->request), [&context, call] {
     Command command;
     command.mutable_txn()->Swap(&call->request);
-    propose_within_memory(context, command, call);
+    write(context, command, call);
   });
 }
 

@@ -1,10 +1,10 @@
 #include "rpc/kv/scan.hpp"
 
 #include <algorithm>
-#include <array>
 #include <new>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "rpc/unary_call.hpp"
 
@@ -17,9 +17,8 @@ struct ScanCost {
   std::size_t bytes = 0;
 };
 
-constexpr ScanCost kLookupCost = {128, std::size_t{256} << 10};
-constexpr ScanCost kPageCost = {8192, Readers::kPageBytes};
-constexpr ScanCost kSliceCost = {1024, std::size_t{256} << 10};
+constexpr ScanCost kLookupCost = {128, kLookupBytes};
+constexpr ScanCost kPageCost = {8192, std::size_t{2} << 20};
 
 Readers::Kind cheapest_kind_for(const ScanCost& cost) {
   const auto fits = [&](const ScanCost& most) {
@@ -29,13 +28,14 @@ Readers::Kind cheapest_kind_for(const ScanCost& cost) {
   return fits(kPageCost) ? Readers::Kind::page : Readers::Kind::range;
 }
 
-/// Ends an attempt, either with an error for the client or with the kind of the next one.
+/// Ends an attempt, either with an error for the client or with what the next one needs.
 struct ScanEnded : std::exception {
   explicit ScanEnded(Status why) : error(std::move(why)) {}
-  explicit ScanEnded(Readers::Kind kind) : next(kind) {}
+  explicit ScanEnded(Readers::Kind kind, std::size_t bytes = 0) : next(kind), whole_bytes(bytes) {}
 
   Status error;
   std::optional<Readers::Kind> next;
+  std::size_t whole_bytes = 0;
 };
 
 /// A later page of a prefix begins inside of it, so its end tells more than its key.
@@ -49,79 +49,98 @@ std::string prefix_of(const Scan& scan) {
 
 class ScanMeter final : public Meter {
  public:
-  ScanMeter(const ServiceContext& context, const Scan& scan)
-      : context_(context), scan_(scan), factor_(memory_factor(*scan.call, context.readers)) {
-    if (scan.kind == Readers::Kind::range) building_.emplace(context.readers);
+  /// `whole` is what the scan has waited for, or null.
+  ScanMeter(const ServiceContext& context, const Scan& scan, const platform::Reservation& whole)
+      : context_(context), scan_(scan), pool_(context.readers.whole_memory()) {
+    if (whole != nullptr) granted_bytes_ += whole->bytes();
   }
 
   [[nodiscard]] const ScanCost& cost() const { return cost_; }
 
   void visit() override {
-    ++cost_.records;
-    check();
+    constexpr std::size_t records_of_a_slice = 1024;
+    if (++cost_.records % records_of_a_slice == 0 && scan_.call->is_over())
+      throw ScanEnded(Status{StatusCode::cancelled});
+    check_kind();
+  }
+
+  void count(std::size_t bytes) override {
+    cost_.bytes += bytes;
+    check_kind();
+  }
+
+  Room room_for(std::size_t bytes) override {
+    const std::size_t free = Readers::kSmallBytes - std::min(Readers::kSmallBytes, piece_bytes_);
+    Room room = {std::min(bytes, free)};
+    for (const std::size_t size : {bytes, std::min(bytes, 4 * Readers::kSmallBytes)}) {
+      if (size <= free) break;
+      if (auto held = context_.readers.room_for_piece(size, piece_bytes_)) {
+        room = {size, std::move(held)};
+        break;
+      }
+    }
+    piece_bytes_ += room.bytes;
+    return room;
+  }
+
+  /// Two reads can sort at a time, each with room to spare for a large value.
+  [[nodiscard]] std::size_t max_sorted_bytes() const override {
+    return pool_.limit_bytes() / 8 * 3;
   }
 
   void take(std::size_t more) override {
     Meter::take(more);
-    cost_.bytes = std::max(cost_.bytes, bytes() * factor_);
-    check();
+    cost_.bytes = std::max(cost_.bytes, bytes());
+    check_kind();
+    if (bytes() <= granted_bytes_) return;
+    const std::size_t limit = pool_.limit_bytes();
+    if (bytes() > limit) throw ScanEnded(refusal());
+    const std::size_t step = std::max(bytes() - granted_bytes_, kLookupBytes);
+    // A read that held memory while it waited for more could wait for ever, so it begins again.
+    if (held_.emplace_back(pool_.try_take(step)) == nullptr)
+      throw ScanEnded(scan_.kind, bytes() <= limit / 2 ? limit / 2 : limit);
+    granted_bytes_ += step;
   }
 
  private:
-  void check() {
-    using Kind = Readers::Kind;
-    if (building_) {
-      if (cost_.records > granted_.records || cost_.bytes > granted_.bytes) begin_slice(*building_);
-      return;
-    }
+  void check_kind() const {
     // The limit on requests bounds a single key.
-    if (const Kind needed = cheapest_kind_for(cost_);
-        needed > scan_.kind && scan_.kind != Kind::key)
+    if (scan_.kind == Readers::Kind::key) return;
+    if (const Readers::Kind needed = cheapest_kind_for(cost_); needed > scan_.kind)
       throw ScanEnded(needed);
-    if (scan_.kind == Kind::page || cost_.bytes <= Readers::kSmallBytes ||
-        std::exchange(has_asked_for_room_, true))
-      return;
-    const bool is_too_large = context_.memory.limit_bytes && cost_.bytes > kPageCost.bytes;
-    if (is_too_large || !context_.readers.has_room(scan_.call->client()))
-      throw ScanEnded(Kind::page);
   }
 
-  void begin_slice(Readers::Building& building) {
-    const std::size_t most = std::min(scan_.max_bytes, context_.readers.limits().response_bytes);
-    if (cost_.bytes > most) throw ScanEnded(refusal_above(most));
-    granted_ = {cost_.records + kSliceCost.records, std::min(most, cost_.bytes + kSliceCost.bytes)};
-    if (const auto ended =
-            building.resize(granted_.bytes, [this] { return scan_.call->is_over(); }))
-      throw ScanEnded(to_status(raftkit::Error(ended)));
-  }
-
-  [[nodiscard]] Status refusal_above(std::size_t most) const {
-    return {StatusCode::resource_exhausted,
-            "kvstore: the response needs more than " + std::to_string(most >> 20) +
-                " MiB of this member's memory limit of " +
-                std::to_string(context_.memory.limit_bytes.value_or(0) >> 20) +
-                " MiB, so nothing was done; ask for fewer keys at a time, or raise the container's "
-                "limit or --memory-limit-bytes and restart the member"};
+  [[nodiscard]] Status refusal() const {
+    context_.memory_refusals->add(*context_.log, "a list of leases or of their keys");
+    if (!context_.memory.limit_bytes) return to_status(RequestError::response_too_large);
+    return {
+        StatusCode::resource_exhausted,
+        "kvstore: this response cannot be sent in pieces, and needs more than an eighth of this "
+        "member's memory limit of " +
+            std::to_string(*context_.memory.limit_bytes >> 20) +
+            " MiB; raise the container's limit or --memory-limit-bytes and restart the member"};
   }
 
   const ServiceContext& context_;
   const Scan& scan_;
-  std::size_t factor_;
-  std::optional<Readers::Building> building_;
+  platform::MemoryPool& pool_;
   ScanCost cost_;
-  ScanCost granted_;
-  bool has_asked_for_room_ = false;
+  std::size_t piece_bytes_ = 0;
+  std::size_t granted_bytes_ = kLookupBytes;
+  std::vector<platform::Reservation> held_;
 };
 
-/// Returns the kind of the next attempt, if one is needed.
-std::optional<Readers::Kind> attempt_scan(const ServiceContext& context, const Scan& scan) {
+/// Returns what the next attempt needs, if there must be one.
+std::optional<ScanEnded> attempt_scan(const ServiceContext& context,
+                                      const Scan& scan,
+                                      const platform::Reservation& whole) {
   const bool is_expensive = scan.kind >= Readers::Kind::page;
-  std::string prefix = is_expensive ? prefix_of(scan) : "";  // A write gives its request away.
-  ScanMeter meter(context, scan);
+  std::string prefix = is_expensive ? prefix_of(scan) : "";
+  ScanMeter meter(context, scan, whole);
   try {
-    scan.read(meter);
+    scan.read(meter, scan.kind);
   } catch (const ScanEnded& ended) {
-    if (ended.next) return ended.next;
+    if (ended.next) return ended;
     answer(scan.call, ended.error);
   } catch (const std::bad_alloc&) {
     answer(scan.call, to_status(RequestError::response_too_large));
@@ -134,23 +153,36 @@ std::optional<Readers::Kind> attempt_scan(const ServiceContext& context, const S
   return {};
 }
 
+void queue_scan(const ServiceContext& context, Scan scan, platform::Reservation whole) {
+  const Call& call = *scan.call;
+  const Readers::Kind kind = scan.kind;
+  const auto admission =
+      scan.is_accepted ? Readers::Admission::always : Readers::Admission::unless_full;
+  auto read = [&context, scan = std::move(scan), whole = std::move(whole)](
+                  raftkit::error_code refused) mutable {
+    if (refused == raftkit::Errc::overloaded)
+      context.memory_refusals->add(*context.log, "a read, whose queue is full");
+    if (refused) return answer(scan.call, to_status(raftkit::Error(refused)));
+    if (scan.call->is_over()) return answer(scan.call, Status{StatusCode::cancelled});
+    const auto next = attempt_scan(context, scan, whole);
+    if (!next) return;
+    scan.kind = *next->next;
+    if (next->whole_bytes == 0) return queue_scan(context, std::move(scan), std::move(whole));
+    whole.reset();
+    context.readers.whole_memory().async_take(
+        next->whole_bytes, [&context, scan = std::move(scan)](platform::Reservation granted) {
+          queue_scan(context, scan, std::move(granted));
+        });
+  };
+  context.readers.async_read(
+      kind, call.client(), std::move(read), [&call] { return call.is_over(); }, admission);
+}
+
 }  // namespace
 
 void start_scan(const ServiceContext& context, Scan scan) {
   if (scan.hash != 0) scan.kind = std::max(scan.kind, context.scans->kind_of(scan.hash));
-  const Call& call = *scan.call;
-  const Readers::Kind kind = scan.kind;
-  const Readers::Purpose purpose = scan.purpose;
-  auto read = [&context, scan = std::move(scan)](raftkit::error_code refused) mutable {
-    if (refused) return answer(scan.call, to_status(raftkit::Error(refused)));
-    if (scan.call->is_over()) return answer(scan.call, Status{StatusCode::cancelled});
-    if (const auto next = attempt_scan(context, scan)) {
-      scan.kind = *next;
-      start_scan(context, std::move(scan));
-    }
-  };
-  context.readers.async_read(
-      kind, call.client(), std::move(read), [&call] { return call.is_over(); }, purpose);
+  queue_scan(context, std::move(scan), nullptr);
 }
 
 }  // namespace kvstore

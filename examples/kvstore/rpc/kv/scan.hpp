@@ -14,19 +14,23 @@ namespace kvstore {
 
 /// A read begins as the cheapest kind of Readers. If it outgrows that, its meter throws, and it
 /// begins again as the next kind. A request that was expensive the last time skips these attempts.
-/// Between slices, a long read waits for memory, and ends if its client has gone.
+/// It also begins again after it has waited for Readers::whole_memory(). A long read ends if its
+/// client has gone.
 struct Scan {
   std::shared_ptr<Call> call;
   /// Reads the store and answers the call. It must have no effect before its last use of the meter.
-  std::function<void(Meter&)> read;
+  /// It is told the kind of this attempt.
+  std::function<void(Meter&, Readers::Kind)> read = nullptr;
   Readers::Kind kind = Readers::Kind::lookup;
   std::size_t hash = 0;  ///< It is equal for requests that cost about the same; 0 for none.
   /// The range that is named in the report of a storm. `read` keeps the strings alive.
   std::string_view key = {};
   std::string_view range_end = {};
-  std::size_t max_bytes = Readers::kUnlimited;  ///< in addition to Readers::Limits::response_bytes
-  Readers::Purpose purpose = Readers::Purpose::read;
+  bool is_accepted = false;  ///< The call is under way, so a full queue does not refuse the read.
 };
+
+/// The memory that a lookup may take without asking.
+inline constexpr std::size_t kLookupBytes = std::size_t{256} << 10;
 
 /// Finishes the call with an error if the read cannot be completed.
 void start_scan(const ServiceContext& context, Scan scan);

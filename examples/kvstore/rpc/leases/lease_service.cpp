@@ -73,7 +73,7 @@ template <class Call, class Fill>
 void read(const ServiceContext& context, const std::shared_ptr<Call>& call, Fill fill) {
   context.replica.read_index([&context, call, fill](error_code unable) {
     if (unable) return call->finish(to_status(Error(unable)));
-    const auto attempt = [&context, call, fill](Meter& meter) {
+    const auto attempt = [&context, call, fill](Meter& meter, Readers::Kind) {
       const auto view = context.state_machine.view();
       const auth::Rights rights(*view->position().policy, call->untyped()->caller());
       if (rights.identity() != auth::Verdict::allowed)

@@ -11,7 +11,7 @@
 
 #include "grpc/methods.hpp"
 #include "proto/rpc.pb.h"
-#include "rpc/watch_service.hpp"
+#include "rpc/kv/watch_service.hpp"
 
 namespace kvstore {
 

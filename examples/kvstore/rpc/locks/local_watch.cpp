@@ -1,5 +1,5 @@
+#include "rpc/kv/watch_service.hpp"
 #include "rpc/locks/local_client.hpp"
-#include "rpc/watch_service.hpp"
 
 namespace kvstore {
 

@@ -1,4 +1,4 @@
-#include "rpc/watch_service.hpp"
+#include "rpc/kv/watch_service.hpp"
 
 #include <cstddef>
 #include <memory>
@@ -9,6 +9,8 @@
 
 #include "auth/watch_permit.hpp"
 #include "rpc/access.hpp"
+#include "rpc/kv/message_sender.hpp"
+#include "watch/large_revision.hpp"
 
 namespace kvstore {
 
@@ -35,8 +37,7 @@ class Pump : public std::enable_shared_from_this<Pump> {
   void start(watch::Dispatcher& dispatcher) {
     const auto on_ready = [weak = weak_from_this(), executor = call_.executor()] {
       boost::asio::post(executor, [weak] {
-        if (const auto pump = weak.lock())
-          pump->stream_->is_overdue() ? pump->give_up() : pump->run();
+        if (const auto pump = weak.lock()) pump->run();
       });
     };
     const bool is_own = call_.client() == kServerAsClient;
@@ -59,17 +60,17 @@ class Pump : public std::enable_shared_from_this<Pump> {
   }
 
   void run() {
-    while (call_.waiting_bytes() < kMaxWaitingBytes) {
-      watch::EncodedResponse tail;
-      const auto message = stream_->take(&tail);
+    while (!is_streaming_ && has_room()) {
+      const auto message = stream_->take();
       // The store publishes a revocation before any later event, so the check must follow take().
       if (!message || !renew_permit()) return;
-      if (tail == nullptr) {
-        call_.send(**message, *message);
+      if (message->large != nullptr) return stream(*message->large, *message->bytes);
+      if (message->tail == nullptr) {
+        call_.send(*message->bytes, message->bytes);
       } else {
-        call_.send_pieces(
-            {**message, *tail},
-            std::make_shared<std::vector<watch::EncodedResponse>>(std::vector{*message, tail}));
+        call_.begin_message(message->bytes->size() + message->tail->size());
+        for (const watch::EncodedResponse& piece : {message->bytes, message->tail})
+          call_.send_piece(raftkit::Bytes::aliasing(piece, std::as_bytes(std::span(*piece))));
       }
     }
   }
@@ -84,18 +85,36 @@ class Pump : public std::enable_shared_from_this<Pump> {
     call_.finish({StatusCode::unavailable,
                   "kvstore: the permissions or credentials of this stream have changed; log in "
                   "again and reopen it"});
-    // The dispatcher could no longer take back the memory of a client that does not read.
-    if (context_.memory.limit_bytes && call_.waiting_bytes() >= kMaxWaitingBytes) call_.abort();
     return false;
   }
 
  private:
-  /// A client that wakes up again resumes its watches.
-  void give_up() {
-    stream_->close();
-    call_.finish({StatusCode::unavailable,
-                  "kvstore: this stream was not read while the member lacked memory; reopen it"});
-    call_.abort();
+  [[nodiscard]] bool has_room() const {
+    const std::size_t waiting = call_.waiting_bytes();
+    return waiting == 0 || (waiting < kMaxWaitingBytes && !stream_->lacks_memory());
+  }
+
+  void stream(const watch::LargeRevision& revision, const std::string& head) {
+    is_streaming_ = true;
+    // After UNAVAILABLE, etcd's clients resume their watchers from the last events that they have.
+    const auto status_of = [](const raftkit::Error& error) {
+      return request_error(error) == RequestError::compacted
+                 ? Status{StatusCode::unavailable,
+                          "kvstore: a compaction has removed events that this stream did not read "
+                          "in time; reopen it"}
+                 : to_status(error);
+    };
+    send_messages(context_,
+                  {.call = call_.shared_from_this(), .is_accepted = true},
+                  {.source = revision.messages(head),
+                   .view = revision.view,
+                   .status_of = status_of,
+                   .then = [weak = weak_from_this()] {
+                     if (const auto pump = weak.lock()) {
+                       pump->is_streaming_ = false;
+                       pump->run();
+                     }
+                   }});
   }
 
   Status judge(const etcdserverpb::WatchCreateRequest& request) {
@@ -107,6 +126,7 @@ class Pump : public std::enable_shared_from_this<Pump> {
   Call& call_;
   auth::WatchPermit permit_;
   bool has_lost_permit_ = false;
+  bool is_streaming_ = false;  // a LargeRevision is being sent
   std::shared_ptr<watch::Stream> stream_;
 };
 

@@ -1,0 +1,135 @@
+#include "rpc/kv/message_sender.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include <boost/asio/post.hpp>
+
+#include "rpc/access.hpp"
+#include "rpc/unary_call.hpp"
+
+namespace kvstore {
+
+namespace {
+
+/// The call gets this much at a time, so that the sender sees whether the client reads.
+constexpr std::size_t kHandedOverBytes = std::size_t{128} << 10;
+
+/// The pending scan or Call::when_writable() keeps it alive. Owner: the call's thread, and a reader
+/// while is_reading_.
+class MessageSender : public std::enable_shared_from_this<MessageSender> {
+ public:
+  MessageSender(const ServiceContext& context, Scan first, Sending sending)
+      : context_(context), scan_(std::move(first)), sending_(std::move(sending)) {}
+
+  void read() {
+    is_reading_ = true;
+    Scan scan = scan_;
+    scan.read = [self = shared_from_this()](Meter& meter, Readers::Kind kind) {
+      self->make_pass(meter, kind);
+    };
+    start_scan(context_, std::move(scan));
+  }
+
+ private:
+  [[nodiscard]] Call& call() const { return *scan_.call; }
+
+  void make_pass(Meter& meter, Readers::Kind kind) {
+    const auto view = sending_.view ? sending_.view->use() : context_.state_machine.view();
+    if (view == nullptr) return fail(make_error(RequestError::compacted));
+    const bool is_new = message_.is_taken();
+    if (is_new) {
+      auto next = sending_.source(*view, meter);
+      if (!next) return fail(next.error());
+      message_ = *std::move(next);
+    } else if (auto read = message_.read_more(*view, meter); !read) {
+      return fail(read.error());
+    }
+    if (const auto oldest = message_.oldest_revision(); oldest && sending_.view == nullptr)
+      sending_.view = context_.state_machine.kept_views().keep(view, *oldest);
+    if (is_new && !message_.has_successor) free_request();
+    count_cache();
+    scan_.kind = std::min(kind, Readers::Kind::page);
+    scan_.hash = 0;
+    scan_.is_accepted = true;
+    boost::asio::post(call().executor(), [self = shared_from_this(), is_new] {
+      self->is_reading_ = false;
+      if (is_new && self->message_.size() > 0) self->call().begin_message(self->message_.size());
+      self->hand_over();
+    });
+  }
+
+  void fail(const raftkit::Error& error) {
+    answer(scan_.call,
+           sending_.status_of ? sending_.status_of(error) : report(context_, call(), error));
+  }
+
+  void free_request() {
+    if (!message_.oldest_revision()) return;
+    constexpr std::size_t named_bytes = 128;
+    scan_.key = key_ = scan_.key.substr(0, named_bytes);
+    scan_.range_end = range_end_ = scan_.range_end.substr(0, named_bytes);
+    sending_.source = nullptr;
+  }
+
+  /// The sorted keys can be read again. A sender therefore gives them up when others wait for the
+  /// memory, and takes its place behind them.
+  void count_cache() {
+    const std::size_t bytes = message_.cached_bytes();
+    if (bytes == 0) return cache_.reset();
+    if (cache_ != nullptr) return cache_->resize(bytes);
+    platform::MemoryPool& pool = context_.readers.whole_memory();
+    cache_ = bytes > kLookupBytes ? pool.take(bytes) : pool.try_take(bytes);
+    if (cache_ == nullptr) return message_.forget();
+    cache_->on_contention([weak = weak_from_this()] {
+      const auto self = weak.lock();
+      if (self == nullptr || self->is_reading_) return;
+      self->message_.forget();
+      self->cache_.reset();
+    });
+  }
+
+  void hand_over() {
+    if (call().is_over()) return;
+    const bool needs_view = message_.oldest_revision().has_value();
+    if (needs_view) (void)sending_.view->use();
+    while (!needs_view || call().waiting_bytes() < kHandedOverBytes) {
+      const auto piece = message_.take();
+      if (!piece) return go_on();
+      call().send_piece(*piece);
+    }
+    await_client();
+  }
+
+  /// Everything in memory has been handed over.
+  void go_on() {
+    if (message_.is_taken() && !message_.has_successor)
+      return sending_.then ? sending_.then() : call().finish({});
+    // While there is memory, the next pass overlaps with the sending of this one.
+    const bool may_read =
+        call().waiting_bytes() == 0 || context_.readers.room_for_piece(kHandedOverBytes) != nullptr;
+    may_read ? read() : await_client();
+  }
+
+  void await_client() {
+    call().when_writable([self = shared_from_this()] { self->hand_over(); });
+  }
+
+  const ServiceContext& context_;
+  Scan scan_;
+  std::string key_;  // for scan_, once the request is gone
+  std::string range_end_;
+  Sending sending_;
+  platform::Reservation cache_;  // for message_.cached_bytes()
+  StreamedMessage message_;
+  bool is_reading_ = false;
+};
+
+}  // namespace
+
+void send_messages(const ServiceContext& context, Scan first, Sending sending) {
+  std::make_shared<MessageSender>(context, std::move(first), std::move(sending))->read();
+}
+
+}  // namespace kvstore
