@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <sys/socket.h>
 
 #include <boost/asio/post.hpp>
@@ -51,13 +52,22 @@ void Channel::await_input(Then then) {
           then(self->socket_.is_open() ? error_code() : asio::error::operation_aborted);
         });
   }
+  // A pending read would need a buffer for as long as the connection is idle.
+  socket_.async_wait(Socket::wait_read,
+                     [self = shared_from_this(), then = std::move(then)](
+                         error_code failed) mutable { then(failed ? failed : self->receive()); });
+}
+
+error_code Channel::receive() {
+  if (!socket_.is_open()) return asio::error::operation_aborted;
   const auto room = session_.input_room();
-  socket_.async_read_some(asio::buffer(room.data(), room.size()),
-                          [self = shared_from_this(), then = std::move(then)](
-                              error_code failed, std::size_t count) mutable {
-                            self->session_.on_received(count);
-                            then(failed);
-                          });
+  const auto count = ::recv(socket_.native_handle(), room.data(), room.size(), MSG_DONTWAIT);
+  const int error = count < 0 ? errno : 0;
+  session_.on_received(count < 0 ? 0 : static_cast<std::size_t>(count));
+  if (count == 0) return asio::error::eof;
+  // Without input, the caller's next step is empty, and it waits again.
+  if (error == 0 || error == EAGAIN || error == EINTR) return {};
+  return {error, asio::error::get_system_category()};
 }
 
 void Channel::post(Handler handler, const error_code& failed) {
@@ -180,12 +190,10 @@ void Channel::send(std::size_t count, Handler handler) {
   auto on_sent = [this, self = shared_from_this(), count, handler = std::move(handler)](
                      error_code failed, std::size_t sent) mutable {
     sending_.erase(sending_.begin(), sending_.begin() + static_cast<std::ptrdiff_t>(sent));
-    // Most connections are idle, or have little to say at a time.
-    if (sending_.empty() && sending_.capacity() > kRecordBytes) sending_.shrink_to_fit();
+    if (sending_.empty()) sending_.shrink_to_fit();  // the connection may be idle from now on
     if (!failed && !(sending_.empty() && session_.output().empty()))
       return send(count, std::move(handler));
     is_sending_ = false;
-    if (!failed) sending_.swap(session_.output());  // the next write finds this memory in the cache
     error_code ignored;
     if (is_ending_) socket_.shutdown(Socket::shutdown_send, ignored);
     handler(failed, failed ? 0 : count);

@@ -65,6 +65,8 @@ class Channel : public std::enable_shared_from_this<Channel> {
   /// Calls `then` when the session has input or the socket fails, but never from inside this call.
   template <class Then>
   void await_input(Then then);
+  /// Gives the session what has arrived at the socket, without blocking.
+  [[nodiscard]] boost::system::error_code receive();
   void await_record();
   void on_watched(const boost::system::error_code& failed);
   /// Encrypts at most kWriteBytes. The outcome's count is the number of bytes consumed.

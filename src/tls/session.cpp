@@ -17,10 +17,6 @@ namespace raftkit::tls {
 
 namespace {
 
-/// The room for input grows when a read fills it, and shrinks after some that did not need it.
-constexpr std::size_t kSmallInputBytes = encrypted_size(kRecordBytes);
-constexpr std::size_t kLargeInputBytes = encrypted_size(kWriteBytes);
-constexpr std::size_t kSmallReadsToShrink = 8;
 /// Far more than a handshake or a write makes. It ends a connection whose other side provokes
 /// alerts and does not read them.
 constexpr std::size_t kMaxOutputBytes = std::size_t{1} << 20;
@@ -33,7 +29,8 @@ constexpr std::string_view kHttp2First = "\x02h2\x08http/1.1";
 
 struct Session::Callbacks {
   static int read(BIO* wire, char* room, std::size_t size, std::size_t* count) {
-    auto& unread = static_cast<Session*>(BIO_get_data(wire))->unread_;
+    Session& session = *static_cast<Session*>(BIO_get_data(wire));
+    auto& unread = session.unread_;
     *count = std::min(size, unread.size());
     if (unread.empty()) {
       BIO_set_retry_read(wire);
@@ -41,6 +38,7 @@ struct Session::Callbacks {
     }
     std::memcpy(room, unread.data(), *count);
     unread = unread.subspan(*count);
+    if (unread.empty()) session.input_.reset();
     return 1;
   }
 
@@ -118,9 +116,11 @@ struct Session::Callbacks {
 };
 
 Session::Session(SSL_CTX& context, std::shared_ptr<const Rules> rules)
-    : verifier_(std::move(rules)), input_(kSmallInputBytes), connection_(SSL_new(&context)) {
+    : verifier_(std::move(rules)), connection_(SSL_new(&context)) {
   BIO* const wire = connection_ == nullptr ? nullptr : BIO_new(Callbacks::method());
   if (wire == nullptr) throw std::bad_alloc();
+  // OpenSSL would keep a buffer for one record in each direction, even on an idle connection.
+  SSL_set_mode(connection(), SSL_MODE_RELEASE_BUFFERS);
   BIO_set_data(wire, this);
   SSL_set_bio(connection(), wire, wire);
   if (const int mode = SSL_get_verify_mode(connection()); mode != SSL_VERIFY_NONE)
@@ -203,15 +203,13 @@ void Session::end() {
 }
 
 std::span<std::byte> Session::input_room() {
-  const std::size_t size = large_reads_left_ > 0 ? kLargeInputBytes : kSmallInputBytes;
-  if (input_.size() != size) input_ = std::vector<std::byte>(size);
-  return input_;
+  if (input_ == nullptr) input_ = std::make_unique_for_overwrite<Input>();
+  return *input_;
 }
 
 void Session::on_received(std::size_t count) {
-  unread_ = std::span(input_).first(count);
-  if (large_reads_left_ > 0) --large_reads_left_;
-  if (count >= kSmallInputBytes) large_reads_left_ = kSmallReadsToShrink;
+  unread_ = input_room().first(count);
+  if (count == 0) input_.reset();
 }
 
 bool Session::has_input() const {

@@ -1,6 +1,7 @@
 // The TLS session of one connection: OpenSSL on memory buffers, without a socket.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -67,7 +68,7 @@ class Session {
   /// Returns whether a step can make progress without more data from the other side.
   [[nodiscard]] bool has_input() const;
   /// The caller receives into input_room() and passes the byte count to on_received(). Both may be
-  /// called only while has_input() is false.
+  /// called only while has_input() is false. The room is freed when its bytes are consumed.
   [[nodiscard]] std::span<std::byte> input_room();
   void on_received(std::size_t count);
   /// Returns the bytes to be sent. The caller removes the bytes that it has sent.
@@ -79,6 +80,7 @@ class Session {
 
  private:
   struct Callbacks;
+  using Input = std::array<std::byte, encrypted_size(kWriteBytes)>;
 
   /// Runs `call`, which wraps an OpenSSL function that returns 1 on success.
   template <class Call>
@@ -86,9 +88,8 @@ class Session {
 
   CertificateVerifier verifier_;
   bool prefers_http2_ = false;
-  std::vector<std::byte> input_;
+  std::unique_ptr<Input> input_;
   std::span<const std::byte> unread_;  ///< of input_
-  std::size_t large_reads_left_ = 0;   ///< until input_ shrinks
   std::vector<std::byte> output_;
   boost::system::error_code failure_;  ///< once set, OpenSSL must not be called
   std::unique_ptr<SSL, Free<SSL_free>> connection_;

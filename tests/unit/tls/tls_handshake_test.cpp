@@ -1,5 +1,6 @@
 // Two ends of an encrypted connection.
 #include <chrono>
+#include <deque>
 #include <filesystem>
 #include <optional>
 #include <thread>
@@ -14,6 +15,7 @@
 
 #include "raftkit/stream.hpp"
 
+#include "support/heap.hpp"
 #include "unit/tls/meeting.hpp"
 
 namespace raftkit::tls::handshake_test {
@@ -85,6 +87,36 @@ TEST_CASE("Large and small writes take turns, with pieces that end anywhere in a
       REQUIRE(read(meeting, small) == text.substr(0, small));
     }
   }
+}
+
+TEST_CASE("A connection that waits for input keeps no buffers, whatever it has carried", "[tls]") {
+  constexpr std::size_t count = 20;
+  const std::string text(GENERATE(100UL, 15'000UL, 100'000UL), 'x');
+  char next = 0;
+  Meeting meeting;
+  const auto tls = Meeting::open(meeting.own("both"));
+  meeting.shake_hands(*tls, *tls);
+  std::deque<Stream> idle;
+
+  const std::size_t growth = test::heap_growth([&] {
+    for (std::size_t pair = 0; pair < count; ++pair) {
+      meeting.shake_hands(*tls, *tls);
+      for (int direction = 0; direction < 2; ++direction) {
+        meeting.opened->lowest_layer().set_option(tcp::no_delay(true));
+        boost::asio::async_write(
+            *meeting.opened, boost::asio::buffer(text), [](error_code, std::size_t) {});
+        REQUIRE((read(meeting, text.size()) == text));
+        std::swap(meeting.opened, meeting.accepted);
+      }
+      idle.push_back(*std::move(meeting.opened));
+      idle.push_back(*std::move(meeting.accepted));
+    }
+    for (Stream& stream : idle)
+      stream.async_read_some(boost::asio::buffer(&next, 1), [](error_code, std::size_t) {});
+  });
+
+  // OpenSSL's state takes about 20 KiB, and a buffer for one record would add 16 KiB.
+  CHECK(growth / idle.size() < 30'000);
 }
 
 TEST_CASE("Records that have arrived together are read together, up to a damaged one", "[tls]") {
