@@ -105,6 +105,23 @@ def members_and_clients(cluster):
         expect(error.read().decode(), "use https, not http")
 
 
+def all_members_change_to_https_at_once(cluster):
+    """They cannot reach each other to record the new URLs. The log says so, and its remedy works."""
+    def run_until_logged(text):
+        before = [len(cluster.log(member)) if os.path.exists(cluster.data(member)) else 0 for member in range(3)]
+        for member in range(3):
+            cluster.start_member(member)
+        wait_until(f"all log '{text}'", lambda: all(text in cluster.log(member)[before[member]:] for member in range(3)))
+        cluster.stop()
+
+    run_until_logged("ready to serve")
+    encrypt(cluster)
+    run_until_logged("the member list has an http URL")
+    cluster.scheme = "http"
+    cluster.flags = [flag for flag in cluster.flags if flag.startswith("--peer-")]
+    run_until_logged("ready to serve")
+
+
 def certificates_that_are_refused(cluster):
     """On both ports, by both sides, with the reason."""
     encrypt(cluster)
@@ -340,7 +357,8 @@ def certificates_that_cannot_be_used(cluster):
 
 CASES = [silent_connections, members_and_clients, certificate_that_changes, certificates_that_are_refused,
          outdated_encryption, recorded_connection, member_with_the_certificate_of_another, certificates_of_their_own,
-         certificates_that_cannot_be_used, expiry_and_both_schemes, client_that_resets_its_handshake_is_named]
+         certificates_that_cannot_be_used, expiry_and_both_schemes, client_that_resets_its_handshake_is_named,
+         all_members_change_to_https_at_once]
 
 
 def main():

@@ -247,6 +247,13 @@ Result<Welcome> read_welcome(const HttpResponse& response, const Hello& hello) {
   const std::string_view error = response.headers.find(kError);
   if (!error.empty())
     return Error(errc_named(error, Errc::protocol_mismatch), sanitized(response.body));
+  // This is how tls::Channel answers plain HTTP.
+  if (response.status == 400 && response.body.starts_with("this port uses TLS")) {
+    return Error(Errc::protocol_mismatch,
+                 "this port uses TLS, but the member list has an http URL for it. A leader records "
+                 "the new URL. If there is no leader, restart the members with their http peer "
+                 "URLs, and change one member at a time to https");
+  }
   if (response.status != 101 || response.headers.find("Upgrade") != kProtocol) {
     return Error(Errc::protocol_mismatch,
                  "this is not a raftkit peer port: it returned HTTP status " +
