@@ -25,6 +25,14 @@ def stale_password_beside_the_right_one(cluster: Cluster) -> None:
     expect_equal("the statuses", list(statuses), [400, 200] * 30)
 
 
+def token_follows_its_scheme_in_any_case(cluster: Cluster) -> None:
+    root = start(cluster).enable_auth()
+    token = root.token
+    for scheme in ("Bearer", "bearer", "BEARER"):
+        root.token = f"{scheme} {token}"
+        root.must("kv/put", key=b"key")
+
+
 def passwords_in_every_form(cluster: Cluster) -> None:
     root = start(cluster).enable_auth()
     ctl(cluster, 0, "--user=root:secret", "snapshot", "save", f"{cluster.directory}/backup.db")
@@ -71,7 +79,7 @@ def logins_from_many_addresses_share_one_hash(cluster: Cluster) -> None:
 
 
 CASES = with_members(1)(stale_password_beside_the_right_one, logins_from_many_addresses_share_one_hash, passwords_in_every_form,
-                        weak_key_and_shared_ca_get_a_warning)
+                        weak_key_and_shared_ca_get_a_warning, token_follows_its_scheme_in_any_case)
 
 if __name__ == "__main__":
     sys.exit(run(CASES, __doc__, "honest_clients.data"))

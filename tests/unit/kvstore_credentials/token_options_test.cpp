@@ -1,5 +1,6 @@
 #include "auth/credentials/token_options.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <fstream>
 #include <string>
@@ -180,6 +181,18 @@ TEST_CASE_METHOD(OptionParser,
       CHECK(verifier.key->verify("text", signer.key->sign("text").value()));
     }
   }
+}
+
+TEST_CASE_METHOD(OptionParser, "The lines of a key may end with a lone CR", "[credentials]") {
+  const auto key = key_of_type("P-256");
+  std::string private_key = private_pem(key.get());
+  std::string public_key = public_pem(key.get());
+  std::replace(private_key.begin(), private_key.end(), '\n', '\r');
+  std::replace(public_key.begin(), public_key.end(), '\n', '\r');
+
+  const TokenOptions options = parse(jwt("ES256", private_key, public_key));
+
+  CHECK(options.key->verify("text", options.key->sign("text").value()));
 }
 
 TEST_CASE_METHOD(OptionParser,

@@ -41,7 +41,11 @@ KeyPtr decode_public_key(const unsigned char* der, long size) {
 
 /// Returns the first PEM block that `decode` accepts. As in etcd, the content of a block decides
 /// its form, and its label is ignored.
-KeyPtr first_key_in(const std::string& pem, KeyPtr (*decode)(const unsigned char*, long)) {
+KeyPtr first_key_in(std::string pem, KeyPtr (*decode)(const unsigned char*, long)) {
+  // OpenSSL takes LF and CRLF for the end of a line, but not a lone CR.
+  for (std::size_t at = 0; at < pem.size(); ++at) {
+    if (pem[at] == '\r' && pem[at + 1] != '\n') pem[at] = '\n';
+  }
   const OpensslPtr<BIO, BIO_free> reader(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
   KeyPtr key;
   char* label = nullptr;

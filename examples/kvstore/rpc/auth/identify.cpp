@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <string_view>
+#include <strings.h>
 #include <utility>
 
 #include "auth/credentials/tokens.hpp"
@@ -36,6 +37,14 @@ auth::Caller with_bad_token(std::string_view flaw) {
   return {.kind = auth::Caller::Kind::bad_token, .flaw = flaw};
 }
 
+/// The name of a scheme is case-insensitive. [RFC 9110, section 11.1]
+std::string_view without_scheme(std::string_view token) {
+  constexpr std::string_view bearer = "bearer ";
+  const bool has_scheme = token.size() > bearer.size() &&
+                          ::strncasecmp(token.data(), bearer.data(), bearer.size()) == 0;
+  return has_scheme ? token.substr(bearer.size()) : token;
+}
+
 }  // namespace
 
 Identification identify(const ServiceContext& context, const Call& call) {
@@ -48,9 +57,7 @@ Identification identify(const ServiceContext& context, const Call& call) {
 Identification identify(const ServiceContext& context, RequestMemory::Credentials shown) {
   using Kind = auth::Caller::Kind;
   using Outcome = auth::CheckedToken::Outcome;
-  constexpr std::string_view bearer = "Bearer ";
-  std::string_view token = shown.token;
-  if (token.starts_with(bearer) && token.size() > bearer.size()) token.remove_prefix(bearer.size());
+  const std::string_view token = without_scheme(shown.token);
   if (token.empty()) {
     const std::string name(shown.certificate_name);
     return {{.kind = name.empty() ? Kind::anonymous : Kind::certificate, .user = name}};
