@@ -72,6 +72,18 @@ def quota_alarm(cluster: Cluster) -> None:
     all_take_puts(cluster)
 
 
+def larger_quota_leaves_the_alarm(cluster: Cluster) -> None:
+    member = start(cluster, f"--quota-backend-bytes={4 * MIB}")
+    member.must("kv/put", key=b"kept", value=b"yes")
+    put_until(member, lambda: "NOSPACE" in member.post("maintenance/alarm")[1])
+    cluster.terminate(0)
+    cluster.flags.append(f"--quota-backend-bytes={64 * MIB}")
+    cluster.start_member(0)
+    member.wait_for_log("run 'etcdctl alarm disarm'")
+    ctl(cluster, 0, "alarm", "disarm")
+    member.soon("kv/put", key=b"again", value=b"yes")
+
+
 def keys_fill_the_disk(cluster: Cluster, **options) -> None:
     with small_disks(cluster, 200):
         member = start(cluster)
@@ -300,6 +312,7 @@ def full_follower_serves_its_users_and_gives_no_backup(cluster: Cluster) -> None
 
 CASES = [
     formula_of_the_manual_is_enough,
+    *with_members(1, 3)(larger_quota_leaves_the_alarm),
     *with_members(1, 3)(quota_alarm, keys_fill_the_disk, another_program_fills_the_disk, another_program_takes_the_inodes),
     *with_members(1)(small_keys_fill_the_disk, log_on_another_disk, applied_log_makes_room),
     two_full_members_stop_the_puts_of_the_third, snapshot_waits_for_space, snapshots_and_backups_keep_the_size,

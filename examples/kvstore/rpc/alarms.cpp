@@ -122,4 +122,14 @@ void raise_no_space(const ServiceContext& context,
   propose_alarm(context, AlarmRequest::ACTIVATE, alarm, std::move(done));
 }
 
+void report_no_space_alarm(const ServiceContext& context) {
+  const auto is_no_space = [](const Alarm& alarm) { return alarm.kind == etcdserverpb::NOSPACE; };
+  if (std::ranges::none_of(context.state_machine.alarms(), is_no_space)) return;
+  context.log->log(
+      raftkit::LogLevel::error,
+      "no_space",
+      "the NOSPACE alarm is still raised, so puts are refused; when the store is below "
+      "--quota-backend-bytes on all members, run 'etcdctl alarm disarm'");
+}
+
 }  // namespace kvstore

@@ -40,4 +40,8 @@ void raise_no_space(const ServiceContext& context,
                     std::uint64_t used_bytes,
                     std::function<void()> done);
 
+/// Logs `no_space` if a quota has raised NOSPACE. A member calls this at its start, because the
+/// alarm outlasts the restart that was meant to end it with a larger quota.
+void report_no_space_alarm(const ServiceContext& context);
+
 }  // namespace kvstore

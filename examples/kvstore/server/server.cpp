@@ -24,6 +24,7 @@
 #include "process/private_directory.hpp"
 #include "process/process_exit.hpp"
 #include "process/start_reports.hpp"
+#include "rpc/alarms.hpp"
 #include "rpc/version.hpp"
 #include "server/auth_options.hpp"
 #include "server/client_ports.hpp"
@@ -291,6 +292,7 @@ class Server {
     ports_.release_calls();
     check_->start(options_.corrupt_check_time);
     compaction_->start(options_.retention, instance_->data_directory());
+    report_no_space_alarm(services_->context());
     // Test containers wait for a line that ends with etcd's words, so the URLs are not a field.
     log_->log(LogLevel::info,
               "ready",
