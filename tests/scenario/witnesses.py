@@ -209,6 +209,30 @@ def a_witness_notifies_systemd_and_keeps_its_role(cluster):
     expect(cluster.log(WITNESS)[before:], "ready: this member is a witness", "shutdown complete")
 
 
+def data_members_and_witnesses_answer_the_watchdog(cluster):
+    found(cluster)
+    for member in (0, WITNESS):
+        cluster.terminate(member)
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+            address = f"kvstore-watchdog-{os.getpid()}-{member}"
+            manager.bind(f"\0{address}")
+            manager.settimeout(STEP_SECONDS)
+            script = f'NOTIFY_SOCKET=@{address} WATCHDOG_USEC=100000 WATCHDOG_PID=$$ exec "$@"'
+            cluster.command = lambda _, script=script: ["sh", "-c", script, "sh", cluster.program]
+            process = cluster.start_member(member, witness="true" if member == WITNESS else None)
+            while (state := manager.recv(100)).startswith(b"STATUS="):
+                pass
+            same([state, manager.recv(100), manager.recv(100)], [b"READY=1", b"WATCHDOG=1", b"WATCHDOG=1"])
+            process.terminate()
+            while (state := manager.recv(100)) == b"WATCHDOG=1":
+                pass
+            same(state, b"STOPPING=1")
+            process.wait(STOP_SECONDS)
+        del cluster.command
+        if member != WITNESS:
+            cluster.start_member(member)
+
+
 def a_witness_refuses_a_directory_of_etcd(cluster):
     cluster.start_member(0, initial_cluster=f"alpha={cluster.peer(0)}")
     cluster.wait_until_healthy(0)
@@ -317,7 +341,7 @@ CASES = [a_witness_serves_monitoring_and_refuses_clients, the_leader_shows_when_
          data_members_do_not_take_a_witness_for_a_copy, a_witness_joins_a_cluster_with_tls_and_authentication,
          a_witness_notifies_systemd_and_keeps_its_role, a_late_witness_does_not_hold_back_the_feature_level,
          a_witness_refuses_a_directory_of_etcd, a_founder_without_initial_witnesses_starts_over,
-         a_witness_that_was_added_as_the_second_voter_is_replaced]
+         a_witness_that_was_added_as_the_second_voter_is_replaced, data_members_and_witnesses_answer_the_watchdog]
 UPGRADE_CASES = [a_witness_waits_for_the_upgrade_of_a_follower, a_witness_waits_for_the_upgrade_of_the_leader]
 
 

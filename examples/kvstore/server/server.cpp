@@ -24,6 +24,7 @@
 #include "process/private_directory.hpp"
 #include "process/process_exit.hpp"
 #include "process/start_reports.hpp"
+#include "process/watchdog.hpp"
 #include "rpc/alarms.hpp"
 #include "rpc/version.hpp"
 #include "server/auth_options.hpp"
@@ -299,6 +300,7 @@ class Server {
               "serving clients at " + raftkit::config::to_string(options_.listen_client_urls) +
                   ": ready to serve client requests");
     notify("READY=1");
+    watchdog_.start();
   }
 
   void notify(std::string_view state) {
@@ -321,6 +323,7 @@ class Server {
     monitoring_->set_serving(false);
     check_->stop();
     compaction_->stop();
+    watchdog_.stop();
     notify("STOPPING=1");
     state_machine_->stop_waiting();
     ports_.drain([this] {
@@ -395,6 +398,7 @@ class Server {
   std::unique_ptr<AutoCompaction> compaction_;
   raftkit::Subscription subscription_;
   std::optional<StartReports> starting_;
+  Watchdog watchdog_{io_, *log_};
 
   bool is_ready_ = false;
   bool is_stopping_ = false;

@@ -17,6 +17,7 @@
 #include "platform/service_manager.hpp"
 #include "process/private_directory.hpp"
 #include "process/process_exit.hpp"
+#include "process/watchdog.hpp"
 #include "server/client_ports.hpp"
 #include "server/server.hpp"
 #include "state_machine/features.hpp"
@@ -99,6 +100,7 @@ class WitnessServer {
     if (is_stopping_ || !status.published || std::exchange(is_ready_, true)) return;
     log_->log(LogLevel::info, "ready", "this member is a witness: it votes, and serves no clients");
     notify("READY=1");
+    watchdog_.start();
   }
 
   void notify(std::string_view state) {
@@ -116,6 +118,7 @@ class WitnessServer {
                 "received a signal",
                 {{"signal", std::to_string(reason.signal)}});
     }
+    watchdog_.stop();
     notify("STOPPING=1");
     ports_.drain([this] { end_when_all_have_stopped(); });
     instance_->node().async_stop([this](raftkit::error_code) { end_when_all_have_stopped(); });
@@ -144,6 +147,7 @@ class WitnessServer {
   std::unique_ptr<Replica> replica_;
   std::shared_ptr<Readers> readers_ = std::make_shared<Readers>(Readers::Limits{.threads = 1});
   raftkit::Subscription subscription_;
+  Watchdog watchdog_{io_, *log_};
 
   StopReason reason_;
   int running_ = 2;  // of ports_ and the node
