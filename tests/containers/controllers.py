@@ -165,6 +165,14 @@ def pending_pod_holds_up_drains_and_rollouts(site: Site) -> None:
     site.run(f"kubectl uncordon {first} {second}")
 
 
+def scaling_down_leaves_the_quorum_protected(site: Site) -> None:
+    site.run("kubectl scale statefulset kvstore --replicas 2; kubectl wait pod kvstore-2 --for delete --timeout 3m")
+    site.run("kubectl wait poddisruptionbudget kvstore --for jsonpath=.status.expectedPods=2 --timeout 3m")
+    node = site.node_of("kvstore-1")
+    expect(site.run(f"kubectl drain {node} --timeout 5s", status=1), "disruption budget")
+    site.run(f"kubectl uncordon {node}; kubectl scale statefulset kvstore --replicas 3")
+
+
 def wrong_option_stops_one_member(site: Site) -> None:
     before = site.ready()
     site.edit("value: 1h", "value: one hour")
@@ -227,9 +235,9 @@ def one_surviving_volume_restores_the_cluster(site: Site) -> None:
     site.restore((site.volume("data-kvstore-0") / "backup.db").rename(site.files / "survivor.db"), "again")
 
 
-STEPS = (installation, pending_pod_holds_up_drains_and_rollouts, wrong_option_stops_one_member, growing_to_five,
-         backup_of_the_job_is_restored, shrinking_to_three, no_member_starts_on_old_data_without_the_config_map, lost_volume_is_replaced,
-         one_surviving_volume_restores_the_cluster)
+STEPS = (installation, pending_pod_holds_up_drains_and_rollouts, scaling_down_leaves_the_quorum_protected, wrong_option_stops_one_member,
+         growing_to_five, backup_of_the_job_is_restored, shrinking_to_three, no_member_starts_on_old_data_without_the_config_map,
+         lost_volume_is_replaced, one_surviving_volume_restores_the_cluster)
 
 
 def try_runbooks(directory: pathlib.Path) -> None:

@@ -39,7 +39,9 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {name: kvstore}
 spec:
-  maxUnavailable: 1
+  # This lets one of three to five pods stop, and neither of two, which may be all that is left of three members.
+  minAvailable: 66%
+  maxUnavailable: null
   selector:
     matchLabels: {app.kubernetes.io/name: kvstore}
 ---
