@@ -69,8 +69,9 @@ def report_memory(system: str, port: int, options: argparse.Namespace) -> None:
         cluster.kill(away)
         report_peak(cluster, "1 GiB of puts", lambda: cluster.send_with_go(f"--op fill --keys {KEYS} --bytes {1024 * MIB // KEYS}", others))
         report_peak(cluster, "a member catches up", lambda: f"{cluster.start_timed([away]):.0f} s")
-        for listed in (250, 5000, KEYS):
+        for listed in (250, 5000):
             report_peak(cluster, f"40 clients list {listed} keys", lambda listed=listed: storm(cluster, listed, options.seconds))
+        report_peak(cluster, "one list of all keys", lambda: ask("get", "--prefix", "/objects/"))
         report_peak(cluster, "a backup", lambda: ask("snapshot", "save", f"{cluster.directory}/backup.db"))
         report_peak(cluster, "a restart", restart)
         report_peak(cluster, "one deletion of all keys, with their values", lambda: ask("del", "--prefix", "--prev-kv", "/objects/"))

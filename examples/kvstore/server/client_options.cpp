@@ -134,7 +134,7 @@ void add_client_options(config::OptionTable& table, ServerOptions& options) {
   table.add({.name = "memory-limit-bytes",
              .group = "Member",
              .help = "Memory limit in bytes for the whole member, at least 134217728. Work that "
-                     "does not fit waits, and a response that can never fit is refused. 0 takes "
+                     "does not fit waits, and so do further connections. 0 takes "
                      "the container's limit, if there is one. -1 means no limit."},
             config::bind(options.memory_limit_bytes));
   table.add_check([&options](config::Run&) -> Result<void> {
