@@ -51,6 +51,10 @@ void JsonCall::send_piece(const Bytes& piece) {
   add({piece, std::exchange(next_message_bytes_, std::nullopt)});
 }
 
+void JsonCall::release_request() {
+  if (is_unary_ && output_ != nullptr) output_->reply()->release_request(HttpReply::Request::freed);
+}
+
 void JsonCall::add(Encoded piece) {
   if (is_finished_ || output_ == nullptr) return;
   waiting_bytes_ += piece.bytes.size();

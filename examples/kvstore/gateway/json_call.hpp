@@ -74,6 +74,7 @@ class JsonCall final : public Call {
   void send(std::string_view message, std::shared_ptr<const void> owner) override;
   void begin_message(std::size_t bytes) override;
   void send_piece(const raftkit::Bytes& piece) override;
+  void release_request() override;
   void abort() override;
   void finish(Status status) override;
   [[nodiscard]] std::size_t waiting_bytes() const override;

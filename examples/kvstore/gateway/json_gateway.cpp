@@ -58,10 +58,7 @@ class SingleJsonOutput final : public JsonOutput {
       whole_ = std::move(part);
       return;
     }
-    if (part.is_first) {
-      reply_->release_request(HttpReply::Request::freed);
-      reply_->begin(kJsonType);
-    }
+    if (part.is_first) reply_->begin(kJsonType);
     has_begun_ = true;
     part.is_last ? reply_->write(std::move(part.text), std::move(part.held))
                  : reply_->write_part(std::move(part.text), std::move(part.held));

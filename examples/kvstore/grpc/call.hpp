@@ -77,8 +77,7 @@ class Call : public std::enable_shared_from_this<Call> {
   /// Sends an encoded message without copying it. `owner` keeps it alive until it has been sent.
   virtual void send(std::string_view message, std::shared_ptr<const void> owner) = 0;
   /// Begins a message of `bytes`, which follow by send_piece(). If the call finishes before the
-  /// last piece, the client discards the message. By default the pieces are joined for send(). A
-  /// unary method must have freed its request by now.
+  /// last piece, the client discards the message. By default the pieces are joined for send().
   virtual void begin_message(std::size_t bytes) {
     joined_ = std::make_shared<std::pair<std::string, std::size_t>>("", bytes);
   }
@@ -88,6 +87,8 @@ class Call : public std::enable_shared_from_this<Call> {
     const auto joined = std::move(joined_);
     send(joined->first, joined);
   }
+  /// Declares that a unary method has freed its request, although its response is not complete.
+  virtual void release_request() {}
   virtual void finish(Status status) = 0;
   /// Aborts the call, also after finish(), and frees its unread output.
   virtual void abort() {}

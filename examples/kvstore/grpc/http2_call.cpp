@@ -184,8 +184,11 @@ void Http2Call::send(std::string_view message, std::shared_ptr<const void> owner
 void Http2Call::begin_message(std::size_t bytes) {
   if (!prepare_to_send()) return;
   observed_.sent(bytes + add_output([&](SendQueue& out) { out.add_prefix(bytes); }));
-  if (method_->open) return;
-  observed_.begin_response();
+  if (!method_->open) observed_.begin_response();
+}
+
+void Http2Call::release_request() {
+  if (connection() == nullptr || method_->open) return;
   release_reservation();
   (void)hold(kept_bytes_ = 0);
 }

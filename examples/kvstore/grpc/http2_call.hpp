@@ -29,6 +29,7 @@ class Http2Call final : public Call, public Exchange {
   void send(std::string_view message, std::shared_ptr<const void> owner) override;
   void begin_message(std::size_t bytes) override;
   void send_piece(const raftkit::Bytes& piece) override;
+  void release_request() override;
   void finish(Status status) override;
   void abort() override;
   [[nodiscard]] std::size_t waiting_bytes() const override { return unsent_bytes(); }

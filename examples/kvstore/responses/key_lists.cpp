@@ -68,7 +68,7 @@ class SortedKeys final : public KeyList {
       auto collected = collect(out, next_);
       if (!collected) return collected.error();
       window_ = *std::move(collected);
-      next_ = std::move(window_.beyond);
+      next_ = place_of(std::exchange(window_.beyond, std::nullopt));
     }
     std::size_t size = 0;
     if (out.is_first_pass()) {
@@ -86,7 +86,7 @@ class SortedKeys final : public KeyList {
 
   [[nodiscard]] std::size_t cached_bytes() const override { return window_.bytes; }
   void forget() override {
-    if (!window_.keys.empty()) next_ = std::move(window_.keys.front());
+    if (!window_.keys.empty()) next_ = place_of(std::move(window_.keys.front()));
     window_ = {};
   }
 
@@ -101,6 +101,10 @@ class SortedKeys final : public KeyList {
     std::size_t passed_bytes = 0;
   };
 
+  /// Leaves out the value, which nothing would count between the passes.
+  static std::optional<KeyValue> place_of(std::optional<KeyValue> key) {
+    return key ? std::optional(KeyValue(std::move(key->key), key->info)) : std::nullopt;
+  }
   static std::size_t cost_of(const KeyValue& kept) {
     constexpr std::size_t allocations_bytes = 48;
     return sizeof kept + allocations_bytes + kept.key.size() + kept.value.size();
@@ -120,7 +124,14 @@ class SortedKeys final : public KeyList {
   }
 
   /// Returns the window that begins with `first`, or with the first key of all.
-  Result<Window> collect(const PieceWriter& out, const std::optional<KeyValue>& first) const {
+  Result<Window> collect(const PieceWriter& out, std::optional<KeyValue> first) const {
+    if (first && request_.sort_target() == RangeRequest::VALUE) {
+      auto stored = out.view().version(first->key, first->info.mod_revision);
+      if (!stored) return stored.error();
+      if (!*stored) return out.view().database().corruption("a version is missing", first->key);
+      first = *std::move(stored);
+      if (auto read = load_value(out.view().values(), *first); !read) return read.error();
+    }
     Window window;
     Result<void> loaded;
     KeyValue with_value;
@@ -188,7 +199,7 @@ class SortedKeys final : public KeyList {
       auto later = collect(out, first);
       if (!later) return later.error();
       add_up(*later);
-      first = std::move(later->beyond);
+      first = place_of(std::move(later->beyond));
     }
     return bytes;
   }

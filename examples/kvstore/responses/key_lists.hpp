@@ -35,6 +35,9 @@ class KeyList : public Items {
       std::size_t enough_bytes = std::numeric_limits<std::size_t>::max());
 
   [[nodiscard]] const Summary& summary() const { return summary_; }
+  [[nodiscard]] std::size_t request_bytes() const override {
+    return request_.key().size() + request_.range_end().size() + keys_.bytes();
+  }
 
  protected:
   KeyList(etcdserverpb::RangeRequest request, KeySpace keys, int field)

@@ -46,6 +46,15 @@ KeySpace KeySpace::within(const KeyRange& range) const {
   return part;
 }
 
+std::size_t KeySpace::bytes() const {
+  std::size_t sum = 0;
+  for (const std::string& key : puts_)
+    sum += key.size();
+  for (const auto& [key, range_end] : deletions_)
+    sum += key.size() + range_end.size();
+  return sum;
+}
+
 bool KeySpace::is_changed(std::string_view key) const {
   return puts_.contains(key) || std::ranges::any_of(deletions_, [&](const auto& each) {
            return range_of(each.first, each.second).contains(key);

@@ -26,6 +26,8 @@ class KeySpace {
   [[nodiscard]] KeySpace within(const mvcc::KeyRange& range) const;
 
   [[nodiscard]] std::int64_t revision() const { return revision_; }
+  /// The size of the keys that it names.
+  [[nodiscard]] std::size_t bytes() const;
   /// As View::scan(), and also for a single key.
   [[nodiscard]] raftkit::Result<void> scan(const mvcc::View& view,
                                            const mvcc::KeyRange& range,

@@ -76,6 +76,13 @@ std::size_t StreamedMessage::cached_bytes() const {
   return bytes;
 }
 
+std::size_t StreamedMessage::request_bytes() const {
+  std::size_t bytes = 0;
+  for (const Part& part : parts_)
+    bytes += part.items == nullptr ? 0 : part.items->request_bytes();
+  return bytes;
+}
+
 void StreamedMessage::forget() {
   for (const Part& part : parts_) {
     if (part.items != nullptr) part.items->forget();

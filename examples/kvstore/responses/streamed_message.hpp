@@ -33,6 +33,8 @@ class Items {
   /// The memory that it keeps between passes to save time, and that forget() frees.
   [[nodiscard]] virtual std::size_t cached_bytes() const { return 0; }
   virtual void forget() {}
+  /// The size of what it has copied from the request.
+  [[nodiscard]] virtual std::size_t request_bytes() const { return 0; }
 };
 
 /// Protobuf parses concatenated messages as one message with the fields of all, so a message can be
@@ -68,6 +70,7 @@ class StreamedMessage {
   /// See Items.
   [[nodiscard]] std::size_t cached_bytes() const;
   void forget();
+  [[nodiscard]] std::size_t request_bytes() const;
 
   /// Whether the call has another message from the same source.
   bool has_successor = false;

@@ -87,11 +87,15 @@ Result<std::optional<std::int64_t>> ChangeCursor::revision() const {
 Result<void> ChangeCursor::read(std::int64_t revision, const Visit& visit) {
   revision_ = revision;
   number_ = 0;
-  has_large_deletion_ = false;
+  surveys_.clear();
   return read_rest(visit);
 }
 
-Result<void> ChangeCursor::read_from(std::int64_t revision, const Place& from, const Visit& visit) {
+Result<void> ChangeCursor::read_from(std::int64_t revision,
+                                     const Place& from,
+                                     Surveys surveys,
+                                     const Visit& visit) {
+  surveys_ = std::move(surveys);
   revision_ = revision;
   number_ = from.number;
   if (number_ > 0) stored_->Seek(mvcc::change_key(revision, number_));
@@ -152,6 +156,7 @@ const Deletion* ChangeCursor::pending_up_to(std::optional<std::uint32_t> number)
 }
 
 Result<std::shared_ptr<const ChangeCursor::LargeDeletion>> ChangeCursor::survey() {
+  if (const auto known = surveys_.find(number_); known != surveys_.end()) return known->second;
   constexpr std::size_t bytes_of_a_node = 96;
   auto deletion = std::make_shared<LargeDeletion>();
   NumberStack in_order;
@@ -187,11 +192,10 @@ Result<std::shared_ptr<const ChangeCursor::LargeDeletion>> ChangeCursor::survey(
     if (auto sorted = set_aside_from(deletion->pending->begin); !sorted) return sorted.error();
   }
   stored_->Seek(mvcc::change_key(revision_, number_));
-  return std::shared_ptr<const LargeDeletion>(std::move(deletion));
+  return surveys_[number_] = std::move(deletion);
 }
 
 Result<void> ChangeCursor::read_large_deletion(std::string_view first_key, const Visit& visit) {
-  has_large_deletion_ = true;
   const LargeDeletion& deletion = *current_;
   Result<void> outcome;
   const auto goes_on = [&] { return outcome && !is_stopped_; };

@@ -30,8 +30,10 @@ class ChangeCursor {
  public:
   using Visit = std::function<raftkit::Result<void>(const mvcc::Change&)>;
 
-  /// Identifies a change of a revision. If the revision has_large_deletion(), it is valid only for
-  /// the same view and the same wanted keys.
+  /// What is known of the large deletions of a revision, by the numbers of their first changes. It
+  /// is valid only for the same view, and for wanted keys that its cursor wanted too.
+  using Surveys = std::map<std::uint32_t, std::shared_ptr<const LargeDeletion>>;
+  /// Identifies a change of a revision. If the revision has surveys, it is valid only with them.
   struct Place {
     std::uint32_t number = 0;
     std::shared_ptr<const LargeDeletion> deletion = nullptr;
@@ -54,12 +56,14 @@ class ChangeCursor {
   /// Visits the changes of `revision`, which revision() has returned, and moves past them.
   /// Errors: io_error, corrupt_data, overloaded (see limit_memory()), and those of `visit`.
   [[nodiscard]] raftkit::Result<void> read(std::int64_t revision, const Visit& visit);
-  /// Does the same from the change at `from` on.
+  /// Does the same from the change at `from` on. It may also visit the early keys that `surveys`
+  /// have beyond the wanted ones.
   [[nodiscard]] raftkit::Result<void> read_from(std::int64_t revision,
                                                 const Place& from,
+                                                Surveys surveys,
                                                 const Visit& visit);
-  /// Whether the revision that was read last has shown a large deletion so far.
-  [[nodiscard]] bool has_large_deletion() const { return has_large_deletion_; }
+  /// Those of the revision that was read last.
+  [[nodiscard]] const Surveys& surveys() const { return surveys_; }
 
   // These two are for `visit`.
 
@@ -103,7 +107,7 @@ class ChangeCursor {
   std::int64_t revision_ = 0;
   std::uint32_t number_ = 0;  // of the change at stored_, unless a gap comes first
   std::shared_ptr<const LargeDeletion> current_;
-  bool has_large_deletion_ = false;
+  Surveys surveys_;
   bool is_stopped_ = false;
 };
 

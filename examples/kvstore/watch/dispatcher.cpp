@@ -32,6 +32,10 @@ std::optional<Stream::Taken> Stream::take() {
   return Taken{std::move(message.bytes), address(std::make_shared<std::string>(), taken.watch_id)};
 }
 
+void Stream::note_progress() {
+  state_->outbox.keep_views();
+}
+
 bool Stream::lacks_memory() const {
   return registry_->admission_now() != Outbox::Admission::unless_full;
 }

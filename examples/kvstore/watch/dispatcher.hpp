@@ -79,6 +79,8 @@ class Stream {
   /// Returns the next message for the client. If there is none, `on_ready` is called once when a
   /// message arrives. The caller must therefore call take() once after Dispatcher::open().
   [[nodiscard]] std::optional<Taken> take();
+  /// Must be called when the client has read some output.
+  void note_progress();
   /// Whether the unread events of all streams are above their limit.
   [[nodiscard]] bool lacks_memory() const;
   /// Returns false while held_bytes_per_stream or more bytes are queued for the client.

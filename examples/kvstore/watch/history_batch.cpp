@@ -95,8 +95,9 @@ Result<void> HistoryBatch::read() {
     auto added =
         changes.read(revision, [&](const Change& change) { return add(revision, change); });
     if (!added) return added;
-    has_large_deletion_ = changes.has_large_deletion();
-    if (large_) break;
+    if (!large_) continue;
+    surveys_ = changes.surveys();
+    break;
   }
   if (!next) return next.error();
   end_ = next->value_or(view_.revision() + 1);
@@ -176,12 +177,13 @@ void HistoryBatch::build_responses(ResponseBuilder& builder, mvcc::KeptViews& vi
 }
 
 void HistoryBatch::add_large_revision(const ResponseBuilder& builder, mvcc::KeptViews& views) {
-  const std::int64_t oldest = has_large_deletion_ ? mvcc::KeptViews::kIrreplaceable : end_ - 1;
+  // The place of a change within a large deletion differs between views.
+  const auto oldest = surveys_.empty() ? std::optional(end_ - 1) : std::nullopt;
   for (const auto& [node, events] : *large_) {
     for (LaggingWatcher* each : node->members) {
       if (each->next != end_) continue;
       each->messages.push_back(builder.build(
-          {views.keep(shared_view_, oldest), oldest_, end_, each->subscription}, events));
+          {views.keep(shared_view_, oldest), oldest_, end_, each->subscription, surveys_}, events));
     }
   }
   for (LaggingWatcher& each : lagging_)

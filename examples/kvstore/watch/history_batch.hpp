@@ -13,6 +13,7 @@
 
 #include "mvcc/records.hpp"
 #include "mvcc/view.hpp"
+#include "watch/change_cursor.hpp"
 #include "watch/response_builder.hpp"
 #include "watch/stream_state.hpp"
 
@@ -92,7 +93,7 @@ class HistoryBatch {
   std::size_t revision_bytes_ = 0;
   // The revision end_, if it is too large: the number of its events for each subscription.
   std::optional<std::map<const IntervalIndex<LaggingWatcher>::Node*, std::uint32_t>> large_;
-  bool has_large_deletion_ = false;
+  ChangeCursor::Surveys surveys_;  // of that revision
   std::int64_t begin_;
   std::int64_t end_;  // all earlier revisions were read
 };

@@ -43,7 +43,7 @@ class EventList final : public Items {
       if (!out.wants_more() || (out.is_first_pass() && next_fragment_)) changes.stop();
       return {};
     };
-    auto read = changes.read_from(of_.revision, next_, visit);
+    auto read = changes.read_from(of_.revision, next_, of_.surveys, visit);
     next_ = std::move(cut);
     return read;
   }

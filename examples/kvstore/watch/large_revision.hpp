@@ -8,6 +8,7 @@
 
 #include "mvcc/views/kept_views.hpp"
 #include "responses/streamed_message.hpp"
+#include "watch/change_cursor.hpp"
 #include "watch/subscription.hpp"
 
 namespace kvstore::watch {
@@ -18,7 +19,8 @@ struct LargeRevision {
   std::int64_t oldest = -1;  ///< as in History
   std::int64_t revision = 0;
   std::shared_ptr<const Subscription> subscription;
-  std::size_t max_message_bytes = 0;  ///< as in DispatcherOptions
+  ChangeCursor::Surveys surveys = {};  ///< They are shared by all watchers of a batch.
+  std::size_t max_message_bytes = 0;   ///< as in DispatcherOptions
 
   /// Returns the source of the fragments, or of the only message. Each begins with `head`, which is
   /// an encoded WatchResponse without events.

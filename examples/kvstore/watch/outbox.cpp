@@ -15,8 +15,10 @@ constexpr std::size_t kManyTaken = 64;
 
 /// A LargeRevision has not been measured yet. It counts as enough to fill the queue, and to give
 /// its client the longest time that a compaction allows.
+constexpr std::size_t kLargeRevisionBytes = std::size_t{32} << 20;
+
 std::size_t bytes_of(const Message& message) {
-  return message.large == nullptr ? message.bytes->size() : std::size_t{32} << 20;
+  return message.large == nullptr ? message.bytes->size() : kLargeRevisionBytes;
 }
 
 }  // namespace
@@ -112,6 +114,14 @@ void Outbox::wake() {
     lock.lock();
     caller_ = std::thread::id();
     caller_.notify_all();
+  }
+}
+
+void Outbox::keep_views() const {
+  const std::lock_guard lock(mutex_);
+  for (std::size_t item = first_; held_bytes_ >= kLargeRevisionBytes && item < items_.size();
+       ++item) {
+    if (const auto& large = items_[item].message.large) (void)large->view->use();
   }
 }
 

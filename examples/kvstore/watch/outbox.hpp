@@ -43,6 +43,8 @@ class Outbox {
 
   /// Calls `on_ready` if the client is waiting and a message has arrived.
   void wake();
+  /// Tells the views of the queued large revisions that the client makes progress.
+  void keep_views() const;
   /// Drops the queued messages. `on_ready` is not called after close() has returned.
   void close();
 

@@ -61,6 +61,16 @@ TEST_CASE("An overtaken view stays for a client that reads, as long as the store
   CHECK(kept.after(40) == (kept.is_read && !kept.lacks_space ? 2 : 0));
 }
 
+TEST_CASE("A view that cannot be replaced stays until a compaction", "[kvstore][views]") {
+  Kept kept;
+  kept.view = (*kept.machine).kept_views().keep(kept.machine.view(), std::nullopt);
+  must(kept.machine.put("k", "newer"));
+
+  CHECK(kept.after(100) == 3);
+  must(kept.machine.compact(2));
+  CHECK(kept.after(40) == 0);
+}
+
 TEST_CASE("Views are replaced as soon as their stages take too much memory", "[kvstore][views]") {
   constexpr std::size_t limit = 100'000;
   Machine machine;

@@ -6,6 +6,7 @@
 #include "responses/kv_responses.hpp"
 #include "state_machine/validate.hpp"
 #include "streaming.hpp"
+#include "support/heap.hpp"
 
 namespace kvstore::test::streamed_responses_test {
 
@@ -115,6 +116,24 @@ TEST_CASE("The deferred response to a write equals the one that its command buil
     }
   }
   CHECK(twins.passes > 100);
+}
+
+TEST_CASE("Ranges that are sorted by value keep no value between their passes",
+          "[kvstore][responses]") {
+  Machine machine = machine_with_value_files();
+  for (const char* key : {"a", "b", "c"})
+    must(machine.put(key, std::string(100'000, 'v')));
+  RangeRequest sorted = everything();
+  sorted.set_sort_target(RangeRequest::VALUE);
+  Txn transaction;
+  for (int count = 0; count < 20; ++count)
+    transaction.then(sorted);
+  TightMeter meter(1000);
+  StreamedMessage message;
+
+  CHECK(raftkit::test::heap_growth([&] {
+          message = KvResponses(*machine.view(), meter, {}).of(transaction.request()).value();
+        }) < 500'000);
 }
 
 TEST_CASE("A deferred response survives a compaction in its own batch", "[kvstore][responses]") {

@@ -10,7 +10,8 @@ std::shared_ptr<const View> KeptView::use() {
   return view_;
 }
 
-std::shared_ptr<KeptView> KeptViews::keep(std::shared_ptr<const View> view, std::int64_t oldest) {
+std::shared_ptr<KeptView> KeptViews::keep(std::shared_ptr<const View> view,
+                                          std::optional<std::int64_t> oldest) {
   auto kept = std::make_shared<KeptView>();
   keep(kept, std::move(view), oldest);
   return kept;
@@ -18,7 +19,7 @@ std::shared_ptr<KeptView> KeptViews::keep(std::shared_ptr<const View> view, std:
 
 void KeptViews::keep(const std::shared_ptr<KeptView>& kept,
                      std::shared_ptr<const View> view,
-                     std::int64_t oldest) {
+                     std::optional<std::int64_t> oldest) {
   const std::size_t stage_bytes = view->database().outdated_stage_bytes();
   {
     const std::scoped_lock lock(mutex_, kept->mutex_);
@@ -48,7 +49,11 @@ std::vector<std::shared_ptr<KeptView>> KeptViews::renew(std::chrono::nanoseconds
     if (each->view_ == nullptr || each->view_ == newest) return true;
     each->idle_ = std::exchange(each->is_used_, false) ? passed : each->idle_ + passed;
     each->outdated_ += passed;
-    if (newest->compacted() > each->oldest_ || newest->revision() < each->view_->revision())
+    if (!each->oldest_) {
+      return newest->compacted() == each->view_->compacted() &&
+             &newest->database() == &each->view_->database();
+    }
+    if (newest->compacted() > *each->oldest_ || newest->revision() < each->view_->revision())
       return false;
     if (lacks_memory || each->outdated_ >= kPatience ||
         newest->compacted() != each->view_->compacted()) {

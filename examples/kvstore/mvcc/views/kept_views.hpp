@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <limits>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -28,7 +27,7 @@ class KeptView {
 
   std::mutex mutex_;  // guards everything below; locked after the mutex of KeptViews
   std::shared_ptr<const View> view_;
-  std::int64_t oldest_ = 0;
+  std::optional<std::int64_t> oldest_;
   bool is_used_ = true;                     // since the last tick
   std::chrono::nanoseconds idle_ = {};      // since the last use
   std::chrono::nanoseconds outdated_ = {};  // since view_ was the newest
@@ -42,8 +41,6 @@ class KeptViews {
   /// An overtaken view is taken away when it has not been used for this long, or when it is this
   /// old and the store lacks space. Any other view is replaced at this age.
   static constexpr std::chrono::seconds kPatience{30};
-  /// For keep(): no other view shows the same.
-  static constexpr std::int64_t kIrreplaceable = std::numeric_limits<std::int64_t>::min();
 
   using Newest = std::function<std::shared_ptr<const View>()>;
 
@@ -53,12 +50,13 @@ class KeptViews {
   /// A newer view is slower to read, so they are not replaced without need. Call it before keep().
   void limit_stages(std::size_t bytes) { max_stage_bytes_ = bytes; }
 
-  /// Makes `kept` hold `view`, from which its owner reads no revision before `oldest`.
+  /// Makes `kept` hold `view`, from which its owner reads no revision before `oldest`. Without
+  /// `oldest`, no other view will do, and any compaction overtakes it.
   void keep(const std::shared_ptr<KeptView>& kept,
             std::shared_ptr<const View> view,
-            std::int64_t oldest);
+            std::optional<std::int64_t> oldest);
   [[nodiscard]] std::shared_ptr<KeptView> keep(std::shared_ptr<const View> view,
-                                               std::int64_t oldest);
+                                               std::optional<std::int64_t> oldest);
   /// Must be called about once a second, on a thread that may wait for the disk. `lacks_space` is
   /// called only if a view depends on it.
   void tick(std::chrono::steady_clock::time_point now, const std::function<bool()>& lacks_space);

@@ -55,7 +55,7 @@ class MessageSender : public std::enable_shared_from_this<MessageSender> {
     scan_.is_accepted = true;
     boost::asio::post(call().executor(), [self = shared_from_this(), is_new] {
       self->is_reading_ = false;
-      if (is_new && self->message_.size() > 0) self->call().begin_message(self->message_.size());
+      if (is_new) self->begin_message();
       self->hand_over();
     });
   }
@@ -88,6 +88,11 @@ class MessageSender : public std::enable_shared_from_this<MessageSender> {
       self->message_.forget();
       self->cache_.reset();
     });
+  }
+
+  void begin_message() {
+    if (message_.size() > 0) call().begin_message(message_.size());
+    if (message_.request_bytes() <= Readers::kSmallBytes) call().release_request();
   }
 
   void hand_over() {

@@ -59,6 +59,11 @@ class Pump : public std::enable_shared_from_this<Pump> {
     run();
   }
 
+  void on_writable() {
+    stream_->note_progress();
+    run();
+  }
+
   void run() {
     while (!is_streaming_ && has_room()) {
       const auto message = stream_->take();
@@ -144,7 +149,7 @@ class WatchHandler final : public StreamHandler {
 
   void receive(std::string_view message) override { pump_->receive(message); }
   void receive_end() override {}  // it may go on to listen, as with etcd
-  void on_writable() override { pump_->run(); }
+  void on_writable() override { pump_->on_writable(); }
   void on_policy_change() override { (void)pump_->renew_permit(); }
   [[nodiscard]] bool can_receive() const override { return pump_->can_receive(); }
 
