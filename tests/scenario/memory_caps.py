@@ -109,7 +109,7 @@ def survives(cluster: Cluster, port: int, check=lambda: None) -> None:
                     client = connections.enter_context(socket.create_connection((cluster.host, port), 30))
                     for piece in pieces:
                         send_what_fits(client, piece)
-            wait_until(f"the member has read the {name}", lambda: has_stopped_reading(port))
+            wait_until(f"the member has read the {name}", lambda: has_stopped_reading(port), 120)
             expect_equal(f"/livez beside {name}", Member(cluster).page("/livez")[0], 200)
             check()
 

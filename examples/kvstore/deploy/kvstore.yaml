@@ -105,8 +105,7 @@
 #max-watcher-bytes: 134217728
 
 # Memory limit in bytes for the whole member, at least 134217728. Work that does not fit waits, and
-# a response that can never fit is refused. 0 takes the container's limit, if there is one. -1 means
-# no limit.
+# so do further connections. 0 takes the container's limit, if there is one. -1 means no limit.
 #memory-limit-bytes: 0
 
 # etcd version that this member reports in /version, in Status and in its metrics. Set it for

@@ -27,6 +27,10 @@ struct ClientInfo {
   std::string certificate_name = {};
 };
 
+/// The value of Call::client() for the server's own calls and watchers. The limits for clients do
+/// not apply to them.
+inline constexpr const char* kServerAsClient = "the server itself";
+
 /// A method answers a call with any number of messages and then a status. Messages that are sent
 /// after the call has finished are dropped. Owner: the thread of executor(), unless noted
 /// otherwise.

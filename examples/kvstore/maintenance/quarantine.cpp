@@ -6,7 +6,6 @@
 
 #include "maintenance/hash_kv.hpp"
 #include "rpc/alarms.hpp"
-#include "rpc/kv/watch_service.hpp"
 #include "rpc/member_progress.hpp"
 #include "state_machine/features.hpp"
 

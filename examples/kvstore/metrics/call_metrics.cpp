@@ -8,7 +8,6 @@
 
 #include <google/protobuf/descriptor.h>
 
-#include "rpc/kv/watch_service.hpp"
 #include "rpc/version.hpp"
 
 namespace kvstore {

@@ -11,7 +11,6 @@
 
 #include "grpc/methods.hpp"
 #include "proto/rpc.pb.h"
-#include "rpc/kv/watch_service.hpp"
 
 namespace kvstore {
 

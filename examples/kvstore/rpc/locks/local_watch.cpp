@@ -1,4 +1,3 @@
-#include "rpc/kv/watch_service.hpp"
 #include "rpc/locks/local_client.hpp"
 
 namespace kvstore {
