@@ -1,48 +1,89 @@
 // When LevelDB's background jobs may begin.
 #include "mvcc/db/merge_gate.hpp"
 
+#include <chrono>
 #include <functional>
+#include <thread>
 #include <utility>
 
 #include <catch2/catch.hpp>
+
+#include "machine.hpp"
 
 namespace kvstore::test::merge_gate_test {
 
 struct ManualEnv : leveldb::EnvWrapper {
   ManualEnv() : EnvWrapper(leveldb::Env::Default()) {}
-  // NOLINTNEXTLINE(readability-identifier-naming): LevelDB's name
+  // NOLINTBEGIN(readability-identifier-naming): LevelDB's names
   void Schedule(void (*function)(void*), void* argument) override {
     started = [=] { function(argument); };
   }
+  leveldb::Status NewWritableFile(const std::string& /*path*/,
+                                  leveldb::WritableFile** /*file*/) override {
+    return {};
+  }
+  // NOLINTEND(readability-identifier-naming)
 
   std::function<void()> started;
 };
 
-void schedule_merge(void* gate) {
-  static_cast<mvcc::MergeGate*>(gate)->Schedule([](void*) {}, nullptr);
+struct Gate {
+  Gate() {
+    gate.close([this] { return is_oversized; });
+  }
+  void schedule() {
+    gate.Schedule([](void* count) { ++*static_cast<int*>(count); }, &jobs_);
+  }
+  /// Runs the background thread, and returns how many jobs it has done so far.
+  int jobs() {
+    if (const auto started = std::exchange(env.started, nullptr)) started();
+    return jobs_;
+  }
+
+  ManualEnv env;
+  mvcc::MergeGate gate{env};
+  bool is_oversized = false;
+
+ private:
+  int jobs_ = 0;
+};
+
+TEST_CASE("A job waits for a full write buffer, and the next one for the next", "[kvstore]") {
+  Gate gate;
+  for (const int done : {0, 1}) {
+    gate.schedule();
+    CHECK(gate.jobs() == done);
+    (void)gate.gate.NewWritableFile("000007.ldb", nullptr);
+    CHECK(gate.jobs() == done);
+
+    (void)gate.gate.NewWritableFile("000008.log", nullptr);
+    CHECK(gate.jobs() == done + 1);
+  }
 }
 
-TEST_CASE("A merge that a read has scheduled waits until writes need its thread", "[kvstore]") {
-  ManualEnv env;
-  mvcc::MergeGate gate(env, 16'000);
-  gate.writing(5'000, [] {});
-  schedule_merge(&gate);
-  gate.writing(999, [] {});
-  CHECK_FALSE(env.started);
+TEST_CASE("A job runs for a level that is too large, and for a caller that waits", "[kvstore]") {
+  Gate gate;
+  gate.is_oversized = true;
+  gate.schedule();
+  CHECK(gate.jobs() == 1);
 
-  const auto expect_start = [&] { CHECK(env.started); };
-  GENERATE(false, true) ? gate.writing(1, expect_start) : gate.merging(expect_start);
+  gate.is_oversized = false;
+  gate.schedule();
+  CHECK(gate.jobs() == 1);
+  gate.gate.merging([&] { CHECK(gate.jobs() == 2); });
 }
 
-TEST_CASE("A merge that a write or another merge has scheduled begins at once", "[kvstore]") {
-  ManualEnv env;
-  mvcc::MergeGate gate(env, 16'000);
-  gate.writing(1, [&] { gate.Schedule(schedule_merge, &gate); });
-  REQUIRE(env.started);
+TEST_CASE("LevelDB's levels are understood, and none stays too large", "[kvstore]") {
+  Machine machine;
+  for (int number = 0; number < 3000; ++number)
+    must(machine.put(std::to_string(number * 7919 % 1000), std::string(300, 'v')));
+  machine.drain();
 
-  std::exchange(env.started, nullptr)();
-
-  CHECK(env.started);
+  leveldb::DB& db = machine.view()->database().db();
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+  while (mvcc::has_oversized_level(db) && std::chrono::steady_clock::now() < deadline)
+    std::this_thread::yield();
+  CHECK_FALSE(mvcc::has_oversized_level(db));
 }
 
 }  // namespace kvstore::test::merge_gate_test

@@ -84,9 +84,7 @@ class VerifiedDb final : public leveldb::DB {
     return DB::Delete(options, key);
   }
   Status Write(const leveldb::WriteOptions& options, leveldb::WriteBatch* updates) override {
-    Status status;
-    merges_.writing(updates->ApproximateSize(), [&] { status = inner_->Write(options, updates); });
-    return status;
+    return inner_->Write(options, updates);
   }
   const leveldb::Snapshot* GetSnapshot() override { return inner_->GetSnapshot(); }
   void ReleaseSnapshot(const leveldb::Snapshot* snapshot) override {
