@@ -13,8 +13,8 @@ using Kind = Order::Kind;
 
 std::size_t Planner::wanted(GroupId group) const {
   if (group != kHostListGroup) return rules_.replicas;
-  return active_.size() >= 5 ? 5
-                             : std::min<std::size_t>(std::max(active_.size(), rules_.replicas), 3);
+  const std::size_t machines = spread_.count_machines(active_);
+  return machines >= 5 ? 5 : std::min<std::size_t>(std::max(machines, rules_.replicas), 3);
 }
 
 bool Planner::is_broken_for(const Group& group, NodeId host, std::uint64_t ticks) const {
@@ -119,6 +119,9 @@ void Planner::separate(Group& group, std::size_t zones) {
   const NodeId to = target_for(group, from, targets_);
   if (to != NodeId{0} && crowding_of(to, from) < crowding_of(from, from))
     return begin_move(group, from, to);
+  // The list of hosts is founded before the machines are known.
+  if (crowding_of(from, from) >= Spread::kClash && group.voters.size() > wanted(group.id))
+    return order(group, Kind::remove, from);
   if (group.seen->stored_on.size() > group.voters.size())
     wait(group.id, "an old replica has yet to be erased");
 }

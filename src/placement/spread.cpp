@@ -42,11 +42,11 @@ bool Spread::could_improve(const Hosts& hosts, std::size_t zones) const {
          });
 }
 
-std::size_t Spread::count_zones(const Hosts& hosts) const {
+std::size_t Spread::count(const Hosts& hosts, std::string ListedHost::*name) const {
   std::set<std::string_view> named;
   return static_cast<std::size_t>(std::ranges::count_if(hosts, [&](NodeId host) {
-    const std::string& zone = list_.hosts.at(host).zone;
-    return zone.empty() || named.insert(zone).second;
+    const std::string& own = list_.hosts.at(host).*name;
+    return own.empty() || named.insert(own).second;
   }));
 }
 

@@ -27,12 +27,20 @@ class Spread {
   [[nodiscard]] Hosts emptiest(Hosts candidates);
   /// Returns whether the candidates have enough zones to spread `hosts` further.
   [[nodiscard]] bool could_improve(const Hosts& hosts, std::size_t zones) const;
-  [[nodiscard]] std::size_t count_zones(const Hosts& hosts) const;
+  [[nodiscard]] std::size_t count_zones(const Hosts& hosts) const {
+    return count(hosts, &ListedHost::zone);
+  }
+  [[nodiscard]] std::size_t count_machines(const Hosts& hosts) const {
+    return count(hosts, &ListedHost::machine);
+  }
 
   std::map<NodeId, std::int64_t>
       load;  ///< the replicas that each host has when all moves have ended
 
  private:
+  /// A host without a `name` counts for itself.
+  [[nodiscard]] std::size_t count(const Hosts& hosts, std::string ListedHost::*name) const;
+
   const HostList& list_;
 };
 

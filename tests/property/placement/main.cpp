@@ -43,6 +43,21 @@ class Run : World {
     require_service(running());
   }
 
+  /// Three or four machines run one host for each of their cores.
+  void run_on_shared_machines() {
+    are_zones_machines = true;
+    zones_ = 3 + random.below(2);
+    options = {.groups = 6 + random.below(12), .replace_after = seconds(15)};
+    const std::size_t hosts = 3 * zones_;
+    found(chance(random, 50) ? 3 : hosts);
+    while (machines.size() < hosts)
+      join();
+    keep_calling();
+    check_machines();
+    any_of(active()).crash();
+    check_machines();
+  }
+
   void run_large() {
     zones_ = chance(random, 50) ? 3 : 31;
     options = {.groups = 1'000};
@@ -248,6 +263,19 @@ class Run : World {
     }));
   }
 
+  void check_machines() {
+    check_placement();
+    for (const auto& [id, seen] : groups) {
+      std::set<std::string> used;
+      for (const NodeId voter : seen.voters) {
+        require(used.insert(machines.at(voter)->zone).second,
+                "placement: group ",
+                id.value,
+                " has two replicas on one machine");
+      }
+    }
+  }
+
   void check_placement() {
     settle();
     std::set<std::string> zones;
@@ -295,7 +323,11 @@ int run_all(std::uint64_t first, const std::string& what) {
   for (std::uint64_t seed = first; seed - first < count; ++seed) {
     try {
       Run run(seed, what == "1");
-      what == "large" ? run.run_large() : run.run();
+      if (what == "large") {
+        run.run_large();
+      } else {
+        seed % 10 == 0 ? run.run_on_shared_machines() : run.run();
+      }
     } catch (const CheckFailed& failure) {
       ++failures;
       std::cout << "FAILED: " << failure.what() << "\n  placement-sim " << seed

@@ -113,7 +113,7 @@ void Machine::start() {
   require(run_->manager->start().has_value(), "start: host ", id, " does not start");
 
   placement::Setup setup{world_.options, {}};
-  setup.options.zone = zone;
+  (world_.are_zones_machines ? setup.options.machine : setup.options.zone) = zone;
   for (const auto& [each, machine] : world_.machines) {
     if (contact == NodeId{0} && machine->contact == NodeId{0})
       setup.founding_hosts.push_back(member_of(each));

@@ -108,6 +108,7 @@ class World {
   SimDirectory directory;
   SimMarks marks;
   PlacementOptions options;
+  bool are_zones_machines = false;  ///< The hosts give their zone as PlacementOptions::machine.
   bool has_sessions = true;
   std::map<GroupId, Seen> groups;
   std::set<std::pair<GroupId, NodeId>> replicas;  ///< all members that there have been
