@@ -7,7 +7,8 @@ namespace kvstore::mvcc {
 std::string encode(const Alarms& alarms) {
   std::string out;
   for (const Alarm& alarm : alarms)
-    out += encode_number(alarm.member) + encode_number(static_cast<std::uint64_t>(alarm.kind));
+    out.append(encode_number(alarm.member))
+        .append(encode_number(static_cast<std::uint64_t>(alarm.kind)));
   return out;
 }
 
