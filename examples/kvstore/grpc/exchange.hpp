@@ -128,9 +128,7 @@ class Exchange {
     return held_.resize(head_bytes_ + (memory_ == nullptr ? body_bytes : 0));
   }
   /// See HeldMemory::refuse().
-  Status refuse_for_memory() const {
-    return held_.refuse();
-  }  // NOLINT(modernize-use-nodiscard): the same
+  [[nodiscard]] Status refuse_for_memory() const { return held_.refuse(); }
   /// Gives back what the member has reserved beyond the complete request of `bytes`.
   void shrink_reservation(std::size_t bytes) {
     if (memory_ != nullptr) memory_->resize(bytes);

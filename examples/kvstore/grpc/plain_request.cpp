@@ -31,7 +31,7 @@ void PlainRequest::advance() {
   const bool is_large = !has_request_ended() && body_.size() > kStreamWindowBytes / 2;
   if (is_large) (void)reserve(service_.max_body_bytes);
   if (!is_taken_ && !hold(body_.size())) {
-    refuse_for_memory();
+    (void)refuse_for_memory();
     refuse("429");
   }
   if (!is_taken_ && has_request_ended() && !park(kMaxUnreadPlainBytes)) {
@@ -97,7 +97,7 @@ void PlainRequest::keep_request() {
   if (connection() == nullptr) return;
   release_reservation();
   if (hold(body_bytes_)) return;
-  refuse_for_memory();
+  (void)refuse_for_memory();
   reset();
 }
 

@@ -88,7 +88,7 @@ class HeldMemory {
 
   [[nodiscard]] MemoryAccount& account() const { return *account_; }
   /// Reports that the request is refused, and returns the status for that.
-  Status refuse() const;  // NOLINT(modernize-use-nodiscard): HTTP has a status of its own
+  [[nodiscard]] Status refuse() const;
 
  private:
   const std::shared_ptr<MemoryAccount> account_;

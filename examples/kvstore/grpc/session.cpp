@@ -79,7 +79,7 @@ struct Session::Callbacks {
     const std::size_t held =
         std::min(head.bytes, kMaxHeadBytes) + head.fields.capacity() * sizeof(Field);
     if (self(user).held_head_.resize(held)) return 0;
-    self(user).held_head_.refuse();
+    (void)self(user).held_head_.refuse();
     return NGHTTP2_ERR_CALLBACK_FAILURE;
   }
 

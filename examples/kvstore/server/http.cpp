@@ -134,7 +134,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     const std::size_t reserved = reservation_ == nullptr ? 0 : reservation_->bytes();
     if (held_.resize(head_bytes_ + request.bytes - std::min(request.bytes, reserved)))
       return Hold::granted;
-    held_.refuse();
+    (void)held_.refuse();
     return Hold::refused;
   }
 

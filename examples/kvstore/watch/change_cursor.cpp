@@ -42,8 +42,10 @@ std::vector<KeyRange> union_of(std::vector<KeyRange> ranges) {
   return united;
 }
 
+}  // namespace
+
 /// The numbers of the changes of a large deletion that are in key order so far.
-class NumberStack {
+class ChangeCursor::NumberStack {
  public:
   [[nodiscard]] bool is_empty() const { return runs_.empty(); }
   [[nodiscard]] std::uint32_t top() const { return runs_.back().second; }
@@ -58,8 +60,6 @@ class NumberStack {
  private:
   std::vector<std::pair<std::uint32_t, std::uint32_t>> runs_;  // each from its first to its last
 };
-
-}  // namespace
 
 ChangeCursor::ChangeCursor(const View& view,
                            std::int64_t begin,
@@ -155,27 +155,32 @@ const Deletion* ChangeCursor::pending_up_to(std::optional<std::uint32_t> number)
   return is_next ? &*deletion_ : nullptr;
 }
 
+Result<void> ChangeCursor::set_aside(std::string_view first_key,
+                                     NumberStack& in_order,
+                                     LargeDeletion& deletion) const {
+  constexpr std::size_t bytes_of_a_node = 96;
+  for (; !in_order.is_empty(); in_order.pop()) {
+    const auto record =
+        view_.database().get(mvcc::change_key(revision_, in_order.top()), view_.snapshot());
+    if (!record) return record.error();
+    const auto change = decode(*record ? std::string_view(**record) : "");
+    if (!change) return change.error();
+    if (change->key < first_key) break;
+    if (!is_wanted(change->key)) continue;
+    deletion.early.emplace(change->key, change->previous);
+    deletion.early_bytes += bytes_of_a_node + change->key.size();
+    if (deletion.early_bytes > max_bytes_) return raftkit::Errc::overloaded;
+  }
+  return {};
+}
+
 Result<std::shared_ptr<const ChangeCursor::LargeDeletion>> ChangeCursor::survey() {
   if (const auto known = surveys_.find(number_); known != surveys_.end()) return known->second;
-  constexpr std::size_t bytes_of_a_node = 96;
   auto deletion = std::make_shared<LargeDeletion>();
   NumberStack in_order;
   std::string last_key;  // of its top
-  std::size_t bytes = 0;
-  const auto set_aside_from = [&](std::string_view key) -> Result<void> {
-    for (; !in_order.is_empty() && last_key >= key; in_order.pop()) {
-      const auto record =
-          view_.database().get(mvcc::change_key(revision_, in_order.top()), view_.snapshot());
-      const auto change =
-          record ? decode(*record ? std::string_view(**record) : "") : record.error();
-      if (!change) return change.error();
-      if (change->key < key) break;
-      if (!is_wanted(change->key)) continue;
-      deletion->early.emplace(change->key, change->previous);
-      bytes += bytes_of_a_node + change->key.size();
-      if (bytes > max_bytes_) return raftkit::Errc::overloaded;
-    }
-    return {};
+  const auto set_aside_from = [&](std::string_view key) {
+    return last_key < key ? Result<void>() : set_aside(key, in_order, *deletion);
   };
   for (deletion->end = number_; stored_number() == deletion->end; stored_->Next()) {
     pace_();
@@ -218,18 +223,27 @@ Result<void> ChangeCursor::read_large_deletion(std::string_view first_key, const
   }
   if (!stored_->status().ok()) return view_.database().error(stored_->status());
   if (deletion.pending != nullptr) {
-    const KeyRange whole = deletion.pending->range();
-    for (const KeyRange& each : wanted_) {
-      const KeyRange common = {std::max({each.begin, whole.begin, first_key}),
-                               ends_before(each, whole) ? each.end : whole.end};
-      if (!goes_on() || !common.is_before_end(common.begin)) continue;
-      if (auto read = read_unmoved(common, show); !read) return read;
-    }
+    if (auto read = goes_on() ? read_unmoved(first_key, show) : outcome; !read) return read;
     ++deletion_;
   }
   show_early_before(std::nullopt);
   current_.reset();
   return outcome;
+}
+
+Result<void> ChangeCursor::read_unmoved(std::string_view first_key, const VisitKey& visit) const {
+  const KeyRange whole = current_->pending->range();
+  bool goes_on = true;
+  const VisitKey show = [&](std::string_view key, std::int64_t previous) {
+    return goes_on = visit(key, previous);
+  };
+  for (const KeyRange& each : wanted_) {
+    const KeyRange common = {std::max({each.begin, whole.begin, first_key}),
+                             ends_before(each, whole) ? each.end : whole.end};
+    if (!goes_on || !common.is_before_end(common.begin)) continue;
+    if (auto read = read_unmoved(common, show); !read) return read;
+  }
+  return {};
 }
 
 Result<void> ChangeCursor::read_unmoved(const KeyRange& range, const VisitKey& visit) const {

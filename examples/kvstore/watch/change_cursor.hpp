@@ -80,8 +80,11 @@ class ChangeCursor {
     std::uint32_t end = 0;  ///< the number after its last stored change
     /// Each with the revision of the version that was deleted.
     std::map<std::string, std::int64_t, std::less<>> early;
+    std::size_t early_bytes = 0;
     const mvcc::Deletion* pending = nullptr;  ///< has the keys that are not moved yet
   };
+
+  class NumberStack;
 
   [[nodiscard]] raftkit::Result<void> read_rest(const Visit& visit);
   /// The number of the stored change at the cursor, if it belongs to revision_.
@@ -89,11 +92,17 @@ class ChangeCursor {
   [[nodiscard]] raftkit::Result<mvcc::Change> decode(std::string_view record) const;
   /// The pending deletion of revision_ whose next change has `number` or a lower one.
   [[nodiscard]] const mvcc::Deletion* pending_up_to(std::optional<std::uint32_t> number) const;
+  /// Moves the changes of `first_key` and of later keys from `in_order` to the early keys.
+  [[nodiscard]] raftkit::Result<void> set_aside(std::string_view first_key,
+                                                NumberStack& in_order,
+                                                LargeDeletion& deletion) const;
   /// Goes through the large deletion that begins at number_, and then back to its beginning.
   [[nodiscard]] raftkit::Result<std::shared_ptr<const LargeDeletion>> survey();
   [[nodiscard]] raftkit::Result<void> read_large_deletion(std::string_view first_key,
                                                           const Visit& visit);
   using VisitKey = std::function<bool(std::string_view key, std::int64_t previous)>;
+  [[nodiscard]] raftkit::Result<void> read_unmoved(std::string_view first_key,
+                                                   const VisitKey& visit) const;
   [[nodiscard]] raftkit::Result<void> read_unmoved(const mvcc::KeyRange& range,
                                                    const VisitKey& visit) const;
   [[nodiscard]] bool is_wanted(std::string_view key) const;

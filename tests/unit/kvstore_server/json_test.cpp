@@ -31,29 +31,32 @@ std::string write(const google::protobuf::Message& message, std::size_t step = 1
   return text;
 }
 
+using Field = google::protobuf::FieldDescriptor;
+
+void add_scalar(google::protobuf::Message& message, const Field& field, std::uint64_t number) {
+  google::protobuf::UnknownFieldSet encoded;
+  if (field.cpp_type() == Field::CPPTYPE_STRING) {
+    const char filler = field.type() == Field::TYPE_BYTES ? '\xfb' : '"';
+    encoded.AddLengthDelimited(field.number(), std::string(number % 7, filler));
+  } else {
+    encoded.AddVarint(field.number(), field.enum_type() == nullptr ? number : number % 5);
+  }
+  std::string bytes;
+  REQUIRE((encoded.SerializeToString(&bytes) && message.MergeFromString(bytes)));
+}
+
 /// Gives each field a random value, or none.
 void fill_randomly(google::protobuf::Message& message, std::mt19937_64& random, int depth) {
-  using Field = google::protobuf::FieldDescriptor;
   const auto& access = *message.GetReflection();
   for (int index = 0; index < message.GetDescriptor()->field_count(); ++index) {
     const Field* field = message.GetDescriptor()->field(index);
     for (std::uint64_t count = random() % 3; count > 0; --count) {
-      const std::uint64_t number = random() >> random() % 64;
-      const std::string text(number % 7, field->type() == Field::TYPE_BYTES ? '\xfb' : '"');
-      if (field->message_type() != nullptr) {
-        if (depth == 0) break;
-        fill_randomly(field->is_repeated() ? *access.AddMessage(&message, field)
-                                           : *access.MutableMessage(&message, field),
-                      random,
-                      depth - 1);
-      } else if (field->cpp_type() == Field::CPPTYPE_STRING) {
-        field->is_repeated() ? access.AddString(&message, field, text)
-                             : access.SetString(&message, field, text);
-      } else {
-        google::protobuf::UnknownFieldSet encoded;
-        encoded.AddVarint(field->number(), field->enum_type() == nullptr ? number : number % 5);
-        std::string bytes;
-        REQUIRE((encoded.SerializeToString(&bytes) && message.MergeFromString(bytes)));
+      if (field->message_type() == nullptr) {
+        add_scalar(message, *field, random() >> random() % 64);
+      } else if (depth > 0) {
+        auto* const part = field->is_repeated() ? access.AddMessage(&message, field)
+                                                : access.MutableMessage(&message, field);
+        fill_randomly(*part, random, depth - 1);
       }
     }
   }

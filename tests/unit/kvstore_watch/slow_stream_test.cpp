@@ -124,7 +124,7 @@ TEST_CASE("A revision that is streamed has the fragments of one that is loaded",
     request.add_filters(WatchCreateRequest::NOPUT);
     client.create(request);
     watched.reads.run_all();
-    const Texts texts = client.take_all();
+    Texts texts = client.take_all();
     CHECK(client.large_revisions == (loaded_bytes == 1 ? 1 : 0));
     return texts;
   };
