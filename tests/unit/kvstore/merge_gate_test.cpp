@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <functional>
+#include <string>
 #include <thread>
 #include <utility>
 
@@ -22,6 +23,7 @@ struct ManualEnv : leveldb::EnvWrapper {
                                   leveldb::WritableFile** /*file*/) override {
     return {};
   }
+  leveldb::Status RemoveFile(const std::string& /*path*/) override { return {}; }
   // NOLINTEND(readability-identifier-naming)
 
   std::function<void()> started;
@@ -29,8 +31,11 @@ struct ManualEnv : leveldb::EnvWrapper {
 
 struct Gate {
   Gate() {
+    create("1.log");
     gate.close([this] { return is_oversized; });
   }
+  void create(const std::string& path) { CHECK(gate.NewWritableFile(path, nullptr).ok()); }
+  void remove(const std::string& path) { CHECK(gate.RemoveFile(path).ok()); }
   void schedule() {
     gate.Schedule([](void* count) { ++*static_cast<int*>(count); }, &jobs_);
   }
@@ -48,17 +53,26 @@ struct Gate {
   int jobs_ = 0;
 };
 
-TEST_CASE("A job waits for a full write buffer, and the next one for the next", "[kvstore]") {
+TEST_CASE("A job waits for a full write buffer", "[kvstore]") {
   Gate gate;
-  for (const int done : {0, 1}) {
-    gate.schedule();
-    CHECK(gate.jobs() == done);
-    (void)gate.gate.NewWritableFile("000007.ldb", nullptr);
-    CHECK(gate.jobs() == done);
+  gate.schedule();
+  gate.create("2.ldb");
+  CHECK(gate.jobs() == 0);
 
-    (void)gate.gate.NewWritableFile("000008.log", nullptr);
-    CHECK(gate.jobs() == done + 1);
-  }
+  gate.create("3.log");
+  CHECK(gate.jobs() == 1);
+}
+
+TEST_CASE("A job waits if the job before has written the full buffer", "[kvstore]") {
+  Gate gate;
+  gate.create("2.log");
+  const bool has_next_filled = GENERATE(false, true);
+  if (has_next_filled) gate.create("3.log");
+  gate.remove("1.log");
+
+  gate.schedule();
+
+  CHECK(gate.jobs() == (has_next_filled ? 1 : 0));
 }
 
 TEST_CASE("A job runs for a level that is too large, and for a caller that waits", "[kvstore]") {
