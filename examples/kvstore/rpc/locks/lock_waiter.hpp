@@ -15,6 +15,7 @@
 
 #include "proto/rpc.pb.h"
 #include "rpc/locks/local_client.hpp"
+#include "rpc/service_context.hpp"
 
 namespace kvstore {
 
