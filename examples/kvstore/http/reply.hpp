@@ -63,7 +63,7 @@ class HttpReply {
   /// What has become of a request that may not keep its reservation any longer.
   enum class Request : std::uint8_t { freed, kept };
   /// Lets other large requests use the memory that was reserved for this one. One that is kept
-  /// counts among the small ones, and is aborted if there is no room for it.
+  /// counts among the small ones, and is aborted if their memory is used up.
   virtual void release_request(Request /*request*/) {}
   /// Ends the response in a way that shows the client that it is incomplete.
   virtual void abort() = 0;

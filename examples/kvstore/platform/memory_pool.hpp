@@ -62,7 +62,7 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   void async_take(std::size_t bytes, std::function<void(Reservation)> then);
   /// Must be called at least once a second.
   void tick(std::chrono::steady_clock::time_point now);
-  /// From now on nobody waits. For the shutdown.
+  /// No caller waits for memory after this call, so that the server can shut down.
   void stop();
 
   [[nodiscard]] std::size_t limit_bytes() const { return limit_bytes_; }

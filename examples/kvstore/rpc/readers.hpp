@@ -72,7 +72,7 @@ class Readers {
 
   /// Returns memory for a piece of a response that has `held_bytes` in memory already, or null. The
   /// more a response holds, the more it must leave free, so large ones cannot crowd out small ones.
-  /// Nobody waits for this memory: a response without it goes on in pieces of kSmallBytes.
+  /// A response never waits for this memory. Without it, it goes on in pieces of kSmallBytes.
   [[nodiscard]] platform::Reservation room_for_piece(std::size_t bytes, std::size_t held_bytes = 0);
   /// The memory for what cannot be divided into pieces: keys that are sorted, and messages that are
   /// built whole. Reads wait for it.

@@ -39,7 +39,7 @@ struct DispatcherOptions {
   /// the queue.
   std::size_t held_bytes_per_stream = std::size_t{1} << 20;
   /// The limit on the events that are queued for all clients together. Above it, the dispatcher
-  /// delivers events only to streams whose queue is empty. Events for which half of it has no room
+  /// delivers events only to streams whose queue is empty. Events that do not fit into half of it
   /// become a LargeRevision, so no watcher waits for the memory of another stream.
   std::size_t held_history_bytes = std::size_t{128} << 20;
   /// Events up to this size never become a LargeRevision.
