@@ -269,7 +269,7 @@ def restored_voters_wait_until_a_newer_learner_stops(cluster: Cluster) -> None:
     take_images(cluster, *ALL)
     launch(cluster, *ALL, learner.number)
     first.soon("kv/put", key=b"lost")
-    wait_until("the learner has the key", lambda: "kvs" in learner.post("kv/range", key=b"lost", serializable=True)[1])
+    wait_until("the learner has the key", lambda: '"kvs"' in learner.post("kv/range", key=b"lost", serializable=True)[1])
     for member in ALL:
         cluster.kill(member)
     swap(cluster, *ALL)
