@@ -62,7 +62,7 @@ set(RAFTKIT_PART_seeds "property/(.*_model_large|.*_many.*)")
 # What .ci/run runs once more under the sanitizer that the seed picks. .ci/long runs the other default tests too.
 set(RAFTKIT_LANE_tsan
   "sanitizer/.*" "cluster/(linearizable_brief|rights|site_loss|round_trips|jobs_backup|shards_faults|encryption)")
-set(RAFTKIT_LANE_asan ${RAFTKIT_LANE_tsan} "fuzz/(messages|requests|snapshot_stream|wal_records|jwt|simple_token)")
+set(RAFTKIT_LANE_asan ${RAFTKIT_LANE_tsan} "fuzz/(messages|requests|snapshot_stream|wal_records|history_block|jwt|simple_token)")
 # .ci/long leaves these out under ThreadSanitizer, because each core or simulated cluster runs on one thread. Two simulations
 # remain: simulation_brief, which may use LevelDB, and simulated_witness, which runs two seeds at once.
 set(RAFTKIT_LANE_sequential

@@ -39,9 +39,11 @@ kvstore_layer(mvcc
           mvcc/deletions.cpp mvcc/lease_records.cpp mvcc/leases.cpp mvcc/key_cache.cpp mvcc/reclaimer.cpp mvcc/records.cpp
           mvcc/store.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp mvcc/writer_values.cpp
           mvcc/hash/agreement.cpp mvcc/hash/hasher.cpp mvcc/hash/history_hash.cpp
+          mvcc/history/block.cpp mvcc/history/block_index.cpp mvcc/history/history_trimmer.cpp mvcc/history/put_cursor.cpp
+          mvcc/history/stored_changes.cpp mvcc/history/writer_history.cpp
           mvcc/value_collector.cpp mvcc/values/damage.cpp
           mvcc/values/value_files.cpp mvcc/values/value_log.cpp mvcc/values/victims.cpp mvcc/views/kept_views.cpp
-  LIBRARIES kvstore_auth kvstore_platform raftkit::raftkit RaftkitDependency::leveldb)
+  LIBRARIES kvstore_auth kvstore_platform raftkit::raftkit RaftkitDependency::leveldb Snappy::snappy)
 kvstore_layer(state_machine
   SOURCES state_machine/applier.cpp state_machine/auth_commands.cpp state_machine/changes.cpp state_machine/compare.cpp
           state_machine/features.cpp state_machine/kv_state_machine.cpp state_machine/lease_commands.cpp

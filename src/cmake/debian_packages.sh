@@ -9,7 +9,7 @@ build_packages=(
   prometheus-cpp-dev
 )
 # examples/kvstore, and etcd's client to talk to it.
-kvstore_packages=(libprotobuf-dev protobuf-compiler libcrypt-dev libnghttp2-dev zlib1g-dev etcd-client)
+kvstore_packages=(libprotobuf-dev protobuf-compiler libcrypt-dev libnghttp2-dev libsnappy-dev zlib1g-dev etcd-client)
 # The quick lane of the tests. gRPC's own client judges kvstore's server.
 quick_test_packages=(catch2 librapidcheck-dev libprotobuf-dev libgrpc++-dev protobuf-compiler-grpc libsqlite3-dev librocksdb-dev
   python3 git patch curl)

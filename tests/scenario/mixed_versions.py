@@ -10,7 +10,7 @@ refused while an older member runs. Once authentication is enabled, there is no 
 
 The older program is built from its commit, which takes minutes the first time; or say where it is. With the first
 release there are no leases, no watch and no way back. Releases from 0.3.0 on have the newest feature level, so
-nothing is refused to them.
+nothing is refused to them. A member only has to empty its history files before it returns to one.
 
 Exit status: 0 all holds, 1 not, 77 etcdctl is not installed, or this clone lacks the commit.
 """
@@ -54,6 +54,7 @@ class Upgrade(MixedCluster):
         self.is_first_release = b"--max-learners" not in help_text.stdout + help_text.stderr
         self.has_newest_level = b"--initial-witnesses" in help_text.stdout + help_text.stderr
         self.watcher = None
+        self.leaving = None  # the member that is being prepared for a rollback
         self.login = []  # etcdctl's flags
 
     def ask(self, member, *arguments, stdin=""):
@@ -61,7 +62,9 @@ class Upgrade(MixedCluster):
 
     def flags(self, member):
         is_too_old_to_compare = self.programs[member] == self.older and self.is_first_release
-        return SMALL_LOG if is_too_old_to_compare else super().flags(member)
+        if is_too_old_to_compare:
+            return SMALL_LOG
+        return [*super().flags(member), *(["--history-files=false"] if member == self.leaving else [])]
 
     def compare_hashes(self, what, revision):
         if not (self.is_first_release and self.older in self.programs):
@@ -91,8 +94,28 @@ class Upgrade(MixedCluster):
         self.cluster.wait_until_healthy(member)
         self.compare(f"{NAMES[member]} runs the {'newer' if program == self.newer else 'older'} program")
 
-    def carry_out(self, runbook):
-        endpoints = ",".join(self.cluster.client_url(member) for member in range(len(NAMES)))
+    def empty_history_files(self, member):
+        """Before that, the older program refuses the member's store, and leaves it whole."""
+        self.refuse_store(member)
+        self.leaving = member
+        self.start(member)
+        self.carry_out("wait for the history", [member])
+        self.leaving = None
+
+    def refuse_store(self, member):
+        """Leaves the member stopped."""
+        self.ask(member, "put", "small", "value")
+        self.ask(member, "del", "small")
+        self.stop(member)
+        self.programs[member] = self.older
+        before = len(self.cluster.log(member))
+        self.start(member)
+        if self.cluster.processes[member].wait(START_SECONDS) != 1 or "its format is 7" not in self.cluster.log(member)[before:]:
+            raise Failed("the older program does not refuse a store with history files")
+        self.programs[member] = self.newer
+
+    def carry_out(self, runbook, members=range(len(NAMES))):
+        endpoints = ",".join(self.cluster.client_url(member) for member in members)
         subprocess.run(["bash", "-ec", RUNBOOK[runbook]], env=dict(environment(), ETCDCTL_ENDPOINTS=endpoints),
                        capture_output=True, timeout=START_SECONDS, check=True)
 
@@ -172,13 +195,7 @@ class Upgrade(MixedCluster):
 
     def keep_older_out(self):
         cluster = self.cluster
-        self.stop(0)
-        self.programs[0] = self.older
-        before = len(cluster.log(0))
-        self.start(0)
-        if cluster.processes[0].wait(START_SECONDS) != 1 or "its format is 6" not in cluster.log(0)[before:]:
-            raise Failed("the older program does not refuse a store of the newer level")
-        self.programs[0] = self.newer
+        self.refuse_store(0)
         self.start(0)
         for member in range(len(NAMES)):
             self.ask(member, "get", "none")
@@ -213,6 +230,8 @@ class Upgrade(MixedCluster):
 
     def return_to_older(self):
         for member in range(len(NAMES)):
+            if self.has_newest_level:
+                self.empty_history_files(member)
             self.replace(member, self.older)
             if member == 0:
                 self.send_snapshot(1, 0)

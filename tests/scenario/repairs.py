@@ -29,7 +29,8 @@ FLAGS = ["--corrupt-check-time=300ms", *FAST_ELECTIONS]
 SHORT_LOG = ["--snapshot-count=10", "--snapshot-catchup-entries=10"]
 KEYS = 100
 FILES = {"table": "state/*/*.ldb", "store's log": "state/*/*.log", "manifest": "state/*/MANIFEST-*", "CURRENT": "state/*/CURRENT",
-         "CURRENT-LOG": "state/*/CURRENT-LOG", "current": "state/current", "values": "state/*/*.val", "log": "wal/*1.wal",
+         "CURRENT-LOG": "state/*/CURRENT-LOG", "current": "state/current", "values": "state/*/*.val",
+         "history": "state/*/*.hist", "log": "wal/*1.wal",
          "next segment": "wal/*2.wal", "identity": "identity", "advertised": "advertised", "reserve": "reserve"}
 SNAPSHOTS = {"unfinished snapshot": "*.tmp", "snapshot": "*.snap"}
 DIRECTORIES = {"state directory": "state", "database directory": "state/db-*", "snapshots directory": "snapshots", "log directory": "wal"}

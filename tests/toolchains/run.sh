@@ -117,7 +117,7 @@ try_musl() {
 try_aarch64() {
   local library packages=g++-aarch64-linux-gnu,qemu-user-static,cmake,ninja-build,ccache,patch,python3,protobuf-compiler,catch2
   for library in pkgconf libboost-dev libprotobuf-dev libssl-dev libleveldb-dev libspdlog-dev libyaml-cpp-dev \
-    prometheus-cpp-dev libcrypt-dev libnghttp2-dev zlib1g-dev librapidcheck-dev libsqlite3-dev; do
+    prometheus-cpp-dev libcrypt-dev libnghttp2-dev libsnappy-dev zlib1g-dev librapidcheck-dev libsqlite3-dev; do
     packages+=,$library:arm64
   done
   bare_debian aarch64 bookworm --architectures=amd64,arm64 --include="$packages"

@@ -55,7 +55,7 @@ Result<void> copy_from_value_file(const mvcc::ValueFiles& files,
   }
   if (done == ref.size && checksum == ref.checksum) return {};
   return files.damage->report("the value at offset " + std::to_string(ref.offset) + " of " +
-                                  mvcc::value_file_path(files.directory, ref.file) + " is damaged",
+                                  files.kind.path(files.directory, ref.file) + " is damaged",
                               version.key);
 }
 

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <utility>
 
+#include "mvcc/history/stored_changes.hpp"
 #include "mvcc/records.hpp"
 
 namespace kvstore::backup {
@@ -50,10 +51,10 @@ class HistoryCollector {
   }
 
   Result<void> collect() {
-    const std::int64_t oldest = std::max<std::int64_t>(view_.compacted(), 0);
-    Result<void> done = scan(mvcc::change_key(oldest, 0), &HistoryCollector::take_change);
-    if (done) done = scan({mvcc::kCurrentTable}, &HistoryCollector::take_version);
-    if (done) done = scan({mvcc::kHistoryTable}, &HistoryCollector::take_version);
+    Result<void> done = scan_changes();
+    if (done) done = scan(mvcc::kCurrentTable, &HistoryCollector::take_version);
+    if (done) done = scan(mvcc::kHistoryTable, &HistoryCollector::take_version);
+    if (done) done = scan(mvcc::kBlockTable, &HistoryCollector::take_block);
     return done;
   }
   [[nodiscard]] const HistorySummary& summary() const { return summary_; }
@@ -61,12 +62,11 @@ class HistoryCollector {
  private:
   using Take = Result<void> (HistoryCollector::*)(std::string_view, std::string_view);
 
-  /// Takes the records from `begin` to the end of its table.
-  Result<void> scan(const std::string& begin, Take take) {
+  Result<void> scan(char table, Take take) {
     const std::unique_ptr<leveldb::Iterator> records = view_.raw();
-    for (records->Seek(begin); records->Valid(); records->Next()) {
+    for (records->Seek({&table, 1}); records->Valid(); records->Next()) {
       const std::string_view stored = mvcc::view(records->key());
-      if (!stored.starts_with(begin[0])) break;
+      if (!stored.starts_with(table)) break;
       if (auto taken = (this->*take)(stored, mvcc::view(records->value())); !taken) return taken;
       if (auto advanced = progress_.advance(1); !advanced) return advanced;
     }
@@ -74,24 +74,42 @@ class HistoryCollector {
     return {};
   }
 
-  Result<void> take_change(std::string_view stored, std::string_view bytes) {
-    const auto revision = mvcc::main_of_change(stored);
-    const auto change = mvcc::decode_change(bytes);
-    if (!revision || !change)
-      return view_.database().corruption("the record of a change is damaged");
-    const auto number = static_cast<std::uint32_t>(
-        mvcc::decode_number(stored.substr(1 + kNumberBytes)).value_or(0));
-    const bool is_same_section = *revision == last_.revision && number == last_.number + 1;
-    last_ = {*revision, is_same_section ? last_.section : number, number};
-    if (change->kind == mvcc::Change::Kind::put) return add_change(last_, change->key, kSortedPut);
+  Result<void> scan_changes() {
+    mvcc::StoredChanges changes(view_, std::max<std::int64_t>(view_.compacted(), 0));
+    for (; !changes.at_end(); changes.next()) {
+      const auto change = changes.change();
+      if (!change) return change.error();
+      if (auto taken = take_change(changes.revision(), changes.number(), *change); !taken)
+        return taken;
+      if (auto advanced = progress_.advance(1); !advanced) return advanced;
+    }
+    return changes.outcome();
+  }
+
+  Result<void> take_change(std::int64_t revision,
+                           std::uint32_t number,
+                           const mvcc::Change& change) {
+    const bool is_same_section = revision == last_.revision && number == last_.number + 1;
+    last_ = {revision, is_same_section ? last_.section : number, number};
+    if (change.kind == mvcc::Change::Kind::put) return add_change(last_, change.key, kSortedPut);
     if (!mvcc::begins_large_deletion(last_.section))
-      return add_change(last_, change->key, kSortedDeletion);
+      return add_change(last_, change.key, kSortedDeletion);
     // The keys that a pending deletion has yet to move belong to the section of those it has moved.
-    if (const auto pending = pending_sections_.find({*revision, number + 1});
+    if (const auto pending = pending_sections_.find({revision, number + 1});
         pending != pending_sections_.end())
       pending->second = last_.section;
     return add_change(
-        {*revision, last_.section, kNumberOfLargeDeletion}, change->key, kSortedDeletion);
+        {revision, last_.section, kNumberOfLargeDeletion}, change.key, kSortedDeletion);
+  }
+
+  Result<void> take_block(std::string_view stored, std::string_view bytes) {
+    const auto records = view_.expand_block(stored, bytes);
+    if (!records) return records.error();
+    for (const auto& [key, record] : *records) {
+      if (!mvcc::is_version_key(key)) continue;
+      if (auto taken = take_version(key, record); !taken) return taken;
+    }
+    return {};
   }
 
   Result<void> take_version(std::string_view stored, std::string_view bytes) {

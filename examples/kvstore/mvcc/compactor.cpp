@@ -23,7 +23,7 @@ namespace {
 constexpr std::size_t kChangesPerBatch = 1000;
 // Between two steps: so ten thousand changes a second go under any load.
 constexpr std::chrono::milliseconds kLongestPause{100};
-// How often the thread looks whether the readers of retired value files are done.
+// How often the thread looks whether the readers of retired files are done.
 constexpr std::chrono::seconds kRetiredFilesPoll{1};
 // Watchers that are always behind must not keep the disk space for ever.
 constexpr std::chrono::seconds kLongestPostponement{40};
@@ -36,6 +36,9 @@ Compactor::Compactor(std::shared_ptr<Database> database, Options options)
       // A deletion that fails here is tried again, and reported, in the round after the merge.
       reclaimer_(*database_, [this] { (void)repeat(options_.carry_out_deletions); }),
       value_collector_(*database_,
+                       {.commit = options_.commit, .before_step = [this] { catch_up(); }},
+                       is_stopping_),
+      history_trimmer_(*database_,
                        {.commit = options_.commit, .before_step = [this] { catch_up(); }},
                        is_stopping_) {}
 
@@ -112,7 +115,7 @@ void Compactor::run() {
     reach(goal);
     collect_values();
     merge_tables(goal);
-    delete_value_files();
+    delete_retired_files();
     has_more_to_do = finish();
   }
 }
@@ -130,6 +133,7 @@ Result<void> Compactor::work(std::int64_t revision) {
   // First: what they ended may be old enough to go.
   if (auto carried_out = repeat(options_.carry_out_deletions); !carried_out) return carried_out;
   if (auto removed = repeat([&] { return step(revision); }); !removed) return removed;
+  if (auto trimmed = history_trimmer_.remove_compacted(); !trimmed) return trimmed;
   if (auto forgotten = repeat([&] { return forget_lease_sums(revision); }); !forgotten)
     return forgotten;
   // Callers are told that it is gone, and a merge of tables drops only what LevelDB knows to be.
@@ -152,24 +156,28 @@ void Compactor::catch_up() {
 
 /// A failure does not hold up the other work: it may be due to one damaged value.
 void Compactor::collect_values() {
-  const Result<void> collected = value_collector_.maybe_collect();
+  const Result<void> converted = history_trimmer_.maybe_convert();
+  Result<void> collected = value_collector_.maybe_collect();
+  if (!converted) collected = converted;
   if (collected || collected.error() == Errc::stopped || is_stopping_) return;
   options_.log->log(raftkit::LogLevel::warn,
                     "value_collection_failed",
                     "cannot free the disk space of old values, or convert the store's format",
                     {{"error", collected.error().message()}});
-  if (!value_collector_.is_requested()) return;
+  if (converted && !value_collector_.is_requested()) return;
   collection_timer_.expires_after(options_.retry_after);
   collection_timer_.async_wait([this](boost::system::error_code cancelled) {
     if (!cancelled) start(0);
   });
 }
 
-void Compactor::delete_value_files() {
-  if (!database_->values().delete_retired() || is_stopping_) return;
+void Compactor::delete_retired_files() {
+  const bool has_value_files_left = database_->values().delete_retired();
+  const bool has_history_files_left = database_->history_files().delete_retired();
+  if ((!has_value_files_left && !has_history_files_left) || is_stopping_) return;
   deletion_timer_.expires_after(kRetiredFilesPoll);
   deletion_timer_.async_wait([this](boost::system::error_code cancelled) {
-    if (!cancelled) delete_value_files();
+    if (!cancelled) delete_retired_files();
   });
 }
 
@@ -212,7 +220,9 @@ void Compactor::merge_tables(std::int64_t revision) {
   if (maybe_postpone_merge()) return;
   is_merge_due_ = false;
   if (asked == 0) return reclaimer_.merge_tables(is_stopping_, options_.rewrite);
-  const Result<void> collected = value_collector_.collect_all();
+  const Result<void> trimmed = history_trimmer_.defragment();
+  Result<void> collected = value_collector_.collect_all();
+  if (!trimmed) collected = trimmed;
   reclaimer_.merge_all_tables(is_stopping_, options_.rewrite);
   if (is_stopping_) return;
   const Result<void> outcome = collected ? database_->drain() : collected;

@@ -19,6 +19,7 @@
 #include "raftkit/log_sink.hpp"
 
 #include "mvcc/database.hpp"
+#include "mvcc/history/history_trimmer.hpp"
 #include "mvcc/reclaimer.hpp"
 #include "mvcc/value_collector.hpp"
 #include "platform/thread_pool.hpp"
@@ -83,7 +84,7 @@ class Compactor {
   [[nodiscard]] raftkit::Result<void> release_value(const std::string& history_record);
   void catch_up();
   void collect_values();
-  void delete_value_files();
+  void delete_retired_files();
   void reach(std::int64_t revision);
   void merge_tables(std::int64_t revision);
   /// Returns whether the merge has to wait; then the thread looks again soon.
@@ -106,6 +107,7 @@ class Compactor {
   std::optional<std::chrono::steady_clock::time_point> postponed_since_;
   std::atomic<bool> is_stopping_ = false;
   ValueCollector value_collector_;
+  HistoryTrimmer history_trimmer_;
   std::mutex mutex_;  // guards everything down to defragmenting_
   std::condition_variable pause_ends_;
   bool is_running_ = false;

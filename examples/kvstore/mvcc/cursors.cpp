@@ -1,5 +1,8 @@
 #include "mvcc/cursors.hpp"
 
+#include <numeric>
+#include <utility>
+
 namespace kvstore::mvcc {
 
 namespace {
@@ -58,55 +61,93 @@ void PresentCursor::read() {
   at_end_ = false;
 }
 
-PastCursor::PastCursor(Database& database,
-                       const leveldb::Snapshot* snapshot,
-                       const KeyRange& range,
-                       std::int64_t revision,
-                       Pace pace)
-    : database_(database),
+PastCursor::PastCursor(const View& view, const KeyRange& range, std::int64_t revision, Pace pace)
+    : database_(view.database()),
+      has_history_files_(view.position().has_history_files()),
       range_(range),
       revision_(revision),
       pace_(std::move(pace)),
-      iterator_(database.db().NewIterator(at(snapshot))) {
+      iterator_(database_.db().NewIterator(at(view.snapshot()))) {
   iterator_->Seek(history_begin(range.begin));
   read();
 }
 
 void PastCursor::next() {
-  iterator_->Seek(history_after(view(iterator_->key())));
+  leave_key();
   read();
 }
 
-void PastCursor::fail(const raftkit::Error& error) {
-  outcome_ = error;
+void PastCursor::leave_key() {
+  if (written_at() != 0) iterator_->Seek(history_after(view(iterator_->key())));
+}
+
+void PastCursor::read() {
+  for (; iterator_->Valid() && iterator_->key()[0] == kHistoryTable; leave_key()) {
+    if (pace_) pace_();
+    const std::string_view stored = view(iterator_->key());
+    auto place = parse_history_key(stored);
+    if (!place || place->main <= 0) {
+      outcome_ = database_.corruption("a history record's key is damaged");
+      break;
+    }
+    if (!range_.is_before_end(place->key)) break;
+    key_ = std::move(place->key);
+    prefix_ = stored.substr(0, stored.size() - kNumberBytes);
+    const bool is_found = find_version();
+    if (!outcome_ || !iterator_->status().ok()) break;
+    if (is_found) return;
+  }
+  if (!iterator_->status().ok()) outcome_ = database_.error(iterator_->status(), range_.begin);
   at_end_ = true;
 }
 
+std::int64_t PastCursor::written_at() const {
+  const std::string_view stored = iterator_->Valid() ? view(iterator_->key()) : "";
+  const auto inverted =
+      stored.starts_with(prefix_) ? decode_number(stored.substr(prefix_.size())) : std::nullopt;
+  return inverted ? static_cast<std::int64_t>(~*inverted) : 0;
+}
+
+StoredVersion PastCursor::decode() {
+  const auto version = decode_version(view(iterator_->value()));
+  if (version && version->info.mod_revision == written_at()) return *version;
+  outcome_ = database_.corruption("a history record is damaged", key_);
+  return {};
+}
+
 // Every key's versions begin with the newest. The one to show is the newest that is old enough, if
-// it was not yet superseded then; else the key did not exist.
-void PastCursor::read() {
-  while (iterator_->Valid() && iterator_->key()[0] == kHistoryTable) {
-    if (pace_) pace_();
-    auto place = parse_history_key(view(iterator_->key()));
-    if (!place) return fail(database_.corruption("a history record's key is damaged"));
-    if (!range_.is_before_end(place->key)) break;
-    if (place->main > revision_) {
-      // At most one more record of this key matters; between two of them the seek is the shorter
-      // way.
-      iterator_->Seek(history_key(place->key, revision_));
-      continue;
-    }
-    const auto version = decode_version(view(iterator_->value()));
-    if (!version) return fail(database_.corruption("a history record is damaged"));
-    if (version->superseded_by > revision_) {
-      key_ = std::move(place->key);
-      now_ = version->of(key_);
-      return;
-    }
-    iterator_->Seek(history_after(view(iterator_->key())));
+// it was not yet superseded then.
+bool PastCursor::find_version() {
+  constexpr int most_steps = 3;  // A seek is the shorter way past more records.
+  VersionInfo later;
+  int steps = 0;
+  for (; written_at() > revision_ && steps < most_steps; ++steps, iterator_->Next())
+    later = decode().info;
+  const bool skips = written_at() > revision_;
+  if (skips) iterator_->Seek(history_key(key_, revision_));
+  if (written_at() != 0) {
+    const StoredVersion version = decode();
+    now_ = version.of(key_);
+    if (version.superseded_by > revision_) return true;
   }
-  if (!iterator_->status().ok()) return fail(database_.error(iterator_->status(), range_.begin));
-  at_end_ = true;
+  if (!has_history_files_ || steps == 0) return false;
+  now_ = {key_, skips ? find_oldest_later(later) : later, {}};
+  return now_.info.create_revision <= revision_;
+}
+
+/// The iterator cannot step backwards, so this is a binary search.
+VersionInfo PastCursor::find_oldest_later(VersionInfo later) {
+  for (std::int64_t none_up_to = revision_; none_up_to + 1 < later.mod_revision;) {
+    const std::int64_t middle = std::midpoint(none_up_to, later.mod_revision);
+    iterator_->Seek(history_key(key_, middle));
+    if (!iterator_->status().ok()) break;
+    if (written_at() > revision_) {
+      later = decode().info;
+    } else {
+      none_up_to = middle;
+    }
+  }
+  return later;
 }
 
 }  // namespace kvstore::mvcc

@@ -24,11 +24,23 @@
 
 namespace kvstore::mvcc {
 
+/// docs/decisions/0043-history-files.md gives the design.
+struct HistoryOptions {
+  /// Whether small puts go to history files. Without it, the compactor empties those that exist.
+  bool has_files = true;
+  /// A block ends with the revision that brings it to this size, or with a commit.
+  std::size_t block_bytes = 4096;
+  /// A key's version with a multiple of this number is an *anchor*: it goes to the table of
+  /// superseded versions. A read of an old revision follows fewer puts than this back from there.
+  std::int64_t versions_per_anchor = 16;
+};
+
 struct DatabaseOptions {
   std::size_t cache_bytes = std::size_t{16} << 20;
   std::size_t write_buffer_bytes = std::size_t{16} << 20;
   StagedDb::Limits stages = {};
   ValueOptions values = {};
+  HistoryOptions history = {};
   /// How many tables keep their index and filter in memory. The default covers 8 GiB. The disk
   /// bounds the descriptors.
   int open_tables = 4096;
@@ -53,6 +65,9 @@ class Database {
   [[nodiscard]] leveldb::DB& db() { return *db_; }
   /// The large values. What has been flushed there is durable before a later write() is.
   [[nodiscard]] ValueLog& values() { return *values_; }
+  /// The same holds for the blocks of the history.
+  [[nodiscard]] ValueLog& history_files() { return *history_files_; }
+  [[nodiscard]] const HistoryOptions& history_options() const { return history_options_; }
   [[nodiscard]] const std::string& directory() const { return directory_; }
 
   /// The value at `key`, or empty.
@@ -63,6 +78,8 @@ class Database {
   /// staged write; nothing more can be written.
   enum class Durability { staged, synced };
   [[nodiscard]] raftkit::Result<void> write(leveldb::WriteBatch& batch, Durability durability);
+  /// Makes all earlier writes durable. Errors: as write().
+  [[nodiscard]] raftkit::Result<void> sync();
   /// Returns when LevelDB has all that is staged. Errors: as write().
   [[nodiscard]] raftkit::Result<void> drain();
   /// What is in no file yet, roughly.
@@ -102,6 +119,8 @@ class Database {
   std::unique_ptr<const leveldb::FilterPolicy> filter_;
   std::unique_ptr<leveldb::Cache> cache_;
   std::unique_ptr<ValueLog> values_;
+  std::unique_ptr<ValueLog> history_files_;
+  HistoryOptions history_options_;
   std::unique_ptr<StagedDb> db_;
   // LevelDB 1.23 crashes when a sync fails while it merges tables on request: the failure wakes the
   // caller, who takes back the request that LevelDB's thread is still at.

@@ -51,13 +51,13 @@ const Deletion* find_deletion(const Deletions& deletions, const KeyValueView& st
   return found == deletions.end() ? nullptr : &*found;
 }
 
-std::optional<EndedRecords> records_of_ended(Deletions& deletions,
-                                             const KeyValueView& ended,
-                                             std::int64_t compacted) {
+std::optional<Records> records_of_ended(Deletions& deletions,
+                                        const KeyValueView& ended,
+                                        std::int64_t compacted) {
   const Deletion* found = find_deletion(deletions, ended);
   if (found == nullptr || found->revision < compacted) return std::nullopt;
   Deletion& deletion = deletions[static_cast<std::size_t>(found - deletions.data())];
-  EndedRecords records;
+  Records records;
   Change change = {Change::Kind::erase, 0, ended.key};
   if (deletion.revision > compacted) {
     change.previous = ended.info.mod_revision;

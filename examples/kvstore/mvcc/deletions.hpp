@@ -5,7 +5,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "mvcc/types.hpp"
@@ -49,14 +48,13 @@ using Deletions = std::vector<Deletion>;
 /// The value of `stored` is not used.
 [[nodiscard]] const Deletion* find_deletion(const Deletions& deletions, const KeyValueView& stored);
 
-/// records_of_ended() returns the records, as keys and values, that replace a version deleted by
+/// Returns the records that replace a version deleted by
 /// one of `deletions`: a history record and a change record. `compacted` is the oldest readable
 /// revision. A version deleted in that revision gets only the change record. A version deleted
 /// earlier gets none.
-using EndedRecords = std::vector<std::pair<std::string, std::string>>;
-[[nodiscard]] std::optional<EndedRecords> records_of_ended(Deletions& deletions,
-                                                           const KeyValueView& ended,
-                                                           std::int64_t compacted);
+[[nodiscard]] std::optional<Records> records_of_ended(Deletions& deletions,
+                                                      const KeyValueView& ended,
+                                                      std::int64_t compacted);
 
 [[nodiscard]] std::string encode(const Deletions& deletions);
 [[nodiscard]] std::optional<Deletions> decode_deletions(std::string_view bytes);

@@ -115,6 +115,22 @@ std::optional<std::int64_t> main_of_change(std::string_view stored) {
   return static_cast<std::int64_t>(number_at(stored, 1));
 }
 
+void append_ref(std::string& out, const ValueRef& ref) {
+  append_number(out, (std::uint64_t{ref.file} << 32) | ref.offset);
+  append_number(out, (std::uint64_t{ref.size} << 32) | ref.checksum);
+}
+
+std::optional<ValueRef> decode_ref(std::string_view bytes) {
+  if (bytes.size() != 2 * kNumberBytes) return std::nullopt;
+  const std::uint64_t place = number_at(bytes, 0);
+  const std::uint64_t content = number_at(bytes, kNumberBytes);
+  const ValueRef ref = {.file = static_cast<std::uint32_t>(place >> 32),
+                        .offset = static_cast<std::uint32_t>(place),
+                        .size = static_cast<std::uint32_t>(content >> 32),
+                        .checksum = static_cast<std::uint32_t>(content)};
+  return ref.is_set() ? std::optional(ref) : std::nullopt;
+}
+
 void encode(const StoredVersion& version, std::string& out) {
   const ValueRef& ref = version.ref;
   out.clear();
@@ -129,8 +145,7 @@ void encode(const StoredVersion& version, std::string& out) {
     append_number(out, static_cast<std::uint64_t>(number));
   }
   if (ref.is_set()) {
-    append_number(out, (std::uint64_t{ref.file} << 32) | ref.offset);
-    append_number(out, (std::uint64_t{ref.size} << 32) | ref.checksum);
+    append_ref(out, ref);
   } else {
     out.append(version.value);
   }
@@ -149,14 +164,9 @@ std::optional<StoredVersion> decode_version(std::string_view bytes) {
     version.value = bytes.substr(5 * kNumberBytes);
     return version;
   }
-  if (bytes.size() != 7 * kNumberBytes) return std::nullopt;
-  const std::uint64_t place = number_at(bytes, 5 * kNumberBytes);
-  const std::uint64_t content = number_at(bytes, 6 * kNumberBytes);
-  version.ref = {.file = static_cast<std::uint32_t>(place >> 32),
-                 .offset = static_cast<std::uint32_t>(place),
-                 .size = static_cast<std::uint32_t>(content >> 32),
-                 .checksum = static_cast<std::uint32_t>(content)};
-  if (!version.ref.is_set()) return std::nullopt;
+  const auto ref = decode_ref(bytes.substr(5 * kNumberBytes));
+  if (!ref) return std::nullopt;
+  version.ref = *ref;
   return version;
 }
 

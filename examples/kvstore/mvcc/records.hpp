@@ -3,6 +3,8 @@
 //   c KEY                    -> the key's present version
 //   h KEY-ESCAPED ~MAIN      -> a version that was superseded, newest first
 //   r MAIN SUB               -> what changed in revision MAIN, in order
+//   j MAIN                   -> the block of a history file that ends with revision MAIN. Its puts
+//                               take the place of records in h and r: mvcc/history/block.hpp
 //   n KEY                    -> how many keys there are from this one to the next record's
 //   l, a, p                  -> leases: mvcc/lease_records.hpp
 //   u                        -> users and roles: auth/records.hpp
@@ -29,6 +31,7 @@ inline constexpr std::string_view kKeyCountsKey = "mcensus";
 inline constexpr std::string_view kCompactedKey = "mcompacted";
 inline constexpr std::string_view kDeletionsKey = "mdeletions";
 inline constexpr std::string_view kFormatKey = "mformat";
+inline constexpr std::string_view kHistoryBytesKey = "mhistory";
 /// The compacted revision of an import, which need not have any changes.
 inline constexpr std::string_view kImportedKey = "mimported";
 inline constexpr std::string_view kLeasesKey = "mleases";
@@ -50,9 +53,12 @@ inline constexpr std::uint32_t kFirstGuardedLevel = 4;
 /// From the first value in a value file on, until the last file is gone. Snapshots contain the
 /// values themselves, and never have this format.
 inline constexpr std::uint64_t kFormatWithValueFiles = 6;
+/// For as long as the index has a block of a history file. Snapshots never have this format either.
+inline constexpr std::uint64_t kFormatWithHistoryFiles = 7;
 
 inline constexpr char kCurrentTable = 'c';
 inline constexpr char kHistoryTable = 'h';
+inline constexpr char kBlockTable = 'j';
 inline constexpr char kChangeTable = 'r';
 inline constexpr char kTallyTable = 'n';
 
@@ -66,6 +72,8 @@ struct StoredVersion {
   [[nodiscard]] KeyValueView of(std::string_view key) const { return {key, info, value, ref}; }
 };
 
+struct RecordedPut;
+
 /// One change of one revision. `previous` is the mod_revision of the version that it superseded, 0
 /// if there was none: compaction finds with it what nobody can read any more.
 struct Change {
@@ -74,6 +82,7 @@ struct Change {
   Kind kind = Kind::put;
   std::int64_t previous = 0;
   std::string_view key;
+  const RecordedPut* recorded = nullptr;  ///< if a history file has the change, with its versions
 };
 
 [[nodiscard]] std::string current_key(std::string_view key);
@@ -103,6 +112,8 @@ struct HistoryPlace {
 [[nodiscard]] std::string change_key(std::int64_t main, std::uint32_t sub);
 [[nodiscard]] std::optional<std::int64_t> main_of_change(std::string_view stored);
 
+void append_ref(std::string& out, const ValueRef& ref);
+[[nodiscard]] std::optional<ValueRef> decode_ref(std::string_view bytes);
 /// Stores `ref` if it is set, and otherwise `value`.
 void encode(const StoredVersion& version, std::string& out);
 [[nodiscard]] std::optional<StoredVersion> decode_version(std::string_view bytes);

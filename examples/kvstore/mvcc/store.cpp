@@ -66,16 +66,18 @@ Result<View::Position> read_position(Database& database, std::uint32_t newest_le
   };
   const auto format = number(kFormatKey);
   if (!format) return format.error();
-  if (*format < kFormat || *format > kFormatWithValueFiles) {
+  if (*format < kFormat || *format > kFormatWithHistoryFiles) {
     return Error(Errc::not_supported,
                  "store in " + database.directory() + ": its format is " + std::to_string(*format) +
                      ", and this version understands only " + std::to_string(kFormat) + " to " +
-                     std::to_string(kFormatWithValueFiles));
+                     std::to_string(kFormatWithHistoryFiles));
   }
   const auto applied = number(kAppliedKey);
   const auto revision = number(kRevisionKey);
   const auto compacted = number(kCompactedKey);
-  for (const auto* each : {&applied, &revision, &compacted}) {
+  const auto history_bytes =
+      *format == kFormatWithHistoryFiles ? number(kHistoryBytesKey) : Result<std::uint64_t>(0);
+  for (const auto* each : {&applied, &revision, &compacted, &history_bytes}) {
     if (!*each) return each->error();
   }
   const auto stored = database.get(kDeletionsKey, nullptr);
@@ -115,7 +117,8 @@ Result<View::Position> read_position(Database& database, std::uint32_t newest_le
                         .alarms = *std::move(alarms),
                         .format = *format,
                         .feature_level = *feature_level,
-                        .policy = *std::move(policy)};
+                        .policy = *std::move(policy),
+                        .history_bytes = *history_bytes};
 }
 
 }  // namespace
@@ -235,7 +238,8 @@ Result<void> Store::use(std::shared_ptr<Database> database, const View::Position
       position.format == kFormatWithValueFiles || !view->values().by_number.empty();
   if (has_value_files) compactor->request_value_collection();
   const bool has_work = position.compacted > 0 || !position.deletions.empty() ||
-                        !key_counts->is_complete() || has_value_files;
+                        !key_counts->is_complete() || has_value_files ||
+                        position.has_history_files() || !view->history_files().by_number.empty();
   {
     const auto write_lock = write_mutex_.lock_for_request();
     key_cache_.reset(position.revision);
@@ -311,7 +315,10 @@ Result<void> Store::commit(Writer& writer, std::uint64_t applied) {
     compactor_->add_superseded(writer.position().revision, writer.take_superseded_bytes());
     const View::Position& now = writer.position();
     const View::Position& then = before->position();
-    const bool converts_values = now.allows_value_files() != then.allows_value_files();
+    // Only a collection can tell that the format need not name value files either.
+    const bool converts_values =
+        now.allows_value_files() != then.allows_value_files() ||
+        (!now.allows_value_files() && now.has_history_files() != then.has_history_files());
     if (converts_values) compactor_->request_value_collection();
     if (writer.take_has_wasted_values() || converts_values || now.compacted > then.compacted ||
         now.deletions.size() > then.deletions.size()) {
@@ -382,10 +389,7 @@ void Store::rewrite(std::string_view stored) {
 
 void Store::async_sync(std::function<void(Result<std::uint64_t>)> done) {
   boost::asio::post(syncs_, [now = view(), done = std::move(done)] {
-    leveldb::WriteBatch nothing;
-    if (auto written = now->database().write(nothing, Durability::synced); !written) {
-      return done(written.error());
-    }
+    if (auto synced = now->database().sync(); !synced) return done(synced.error());
     done(now->position().applied);
   });
 }
@@ -410,7 +414,7 @@ void Store::stop_waiting() {
 Store::Sizes Store::sizes() const {
   const auto now = view();
   Sizes sizes;
-  sizes.in_use_bytes = now->database().used_bytes() + now->database().values().live_bytes();
+  sizes.in_use_bytes = now->used_bytes();
   sizes.file_bytes = now->database().staged_bytes();
   const std::string& directory = now->database().directory();
   const auto names = disk_.list(directory);

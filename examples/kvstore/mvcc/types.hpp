@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "mvcc/values/value_ref.hpp"
 
@@ -76,6 +77,9 @@ struct KeyRange {
     return is_single ? key == begin : !end || key < *end;
   }
 };
+
+/// Records of LevelDB, as keys and values.
+using Records = std::vector<std::pair<std::string, std::string>>;
 
 /// Returns whether to go on. What it is shown is valid during the call.
 using Visitor = std::function<bool(const KeyValueView&)>;

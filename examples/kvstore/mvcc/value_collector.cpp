@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include <leveldb/write_batch.h>
-
 #include "mvcc/records.hpp"
 
 namespace kvstore::mvcc {
@@ -21,10 +19,6 @@ constexpr std::uint64_t kGarbagePercentLeft = 40;
 constexpr std::uint64_t kLivePerNewGarbage = 4;
 // A file of less than this fraction of the usual size is merged with others.
 constexpr std::uint64_t kTinyFileFraction = 16;
-// The free disk space that a step leaves, in files. Collecting garbage frees space soon. A
-// conversion may not, so it stops before the Raft log would have to refuse writes.
-constexpr std::uint64_t kFreeFilesForCollection = 1;
-constexpr std::uint64_t kFreeFilesForConversion = 16;
 // Clients' writes wait for one step, which takes about a millisecond.
 constexpr std::size_t kMoveStepBytes = std::size_t{512} << 10;
 constexpr std::size_t kMoveStepRecords = 10'000;
@@ -106,6 +100,7 @@ Result<ValueCollector::Survey> ValueCollector::mark_and_sweep() {
   if (!view) return view.error();
   survey.allows_files = (*view)->position().allows_value_files();
   is_rolling_back_ = !survey.allows_files;
+  history_bytes_ = (*view)->position().history_bytes;
   if (auto marked = mark(**view, survey); !marked) return marked.error();
 
   const auto garbage = [&] {
@@ -150,9 +145,7 @@ Result<void> ValueCollector::sweep(Survey& survey) {
     survey.usage.erase(number);
   if (!unused.empty()) {
     // Otherwise a power cut could bring back records that refer to these files.
-    leveldb::WriteBatch nothing;
-    if (auto synced = database_.write(nothing, Database::Durability::synced); !synced)
-      return synced;
+    if (auto synced = database_.sync(); !synced) return synced;
   }
   const auto retired = hooks_.commit([&](Writer& writer) -> Result<void> {
     values_.retire(unused);
@@ -234,19 +227,12 @@ Result<void> ValueCollector::check_disk_space(const std::vector<KeyValue>& step,
                                               const Pass& pass) const {
   const auto is_inline = [](const KeyValue& each) { return !each.ref.is_set(); };
   const bool converts = !pass.allows_files || std::any_of(step.begin(), step.end(), is_inline);
-  const std::uint64_t needed =
-      values_.options().file_bytes * (converts ? kFreeFilesForConversion : kFreeFilesForCollection);
-  const auto free_bytes = values_.free_disk_bytes();
-  if (!free_bytes) return free_bytes.error();
-  if (*free_bytes >= needed) return {};
-  return raftkit::Error(Errc::out_of_space,
-                        "moving values in " + database_.directory() + " needs " +
-                            std::to_string(needed) + " bytes of free disk space, but there are " +
-                            std::to_string(*free_bytes));
+  return converts ? values_.check_space_for_conversion() : values_.check_space(1);
 }
 
 bool ValueCollector::may_convert() const {
-  return values_.live_bytes() + database_.used_bytes() < values_.options().convert_below_bytes;
+  return values_.live_bytes() + database_.used_bytes() + history_bytes_ <
+         values_.options().convert_below_bytes;
 }
 
 bool ValueCollector::is_large_and_inline(const StoredVersion& version) const {

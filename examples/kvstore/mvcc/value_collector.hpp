@@ -87,8 +87,9 @@ class ValueCollector {
   const Hooks hooks_;
   const std::atomic<bool>& is_stopping_;
   std::atomic<bool> is_requested_ = false;
-  bool is_rolling_back_ = false;   // at the last scan
-  std::int64_t garbage_left_ = 0;  // by the last collection
+  bool is_rolling_back_ = false;     // at the last scan
+  std::uint64_t history_bytes_ = 0;  // at the last scan
+  std::int64_t garbage_left_ = 0;    // by the last collection
 };
 
 }  // namespace kvstore::mvcc

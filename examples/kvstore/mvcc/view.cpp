@@ -1,6 +1,8 @@
 #include "mvcc/view.hpp"
 
 #include "mvcc/cursors.hpp"
+#include "mvcc/history/block_index.hpp"
+#include "mvcc/history/stored_changes.hpp"
 #include "mvcc/key_counts.hpp"
 #include "mvcc/records.hpp"
 
@@ -17,7 +19,8 @@ View::View(std::shared_ptr<Database> database, const Position& position)
     : database_(std::move(database)),
       position_(position),
       snapshot_(database_->db().GetSnapshot()),
-      values_(database_->values().files()) {}
+      values_(database_->values().files()),
+      history_files_(database_->history_files().files()) {}
 
 View::~View() {
   database_->db().ReleaseSnapshot(snapshot_);
@@ -29,22 +32,34 @@ bool View::was_present(const KeyValueView& stored, std::int64_t revision) const 
   return deletion == nullptr || deletion->revision > revision;
 }
 
+bool View::had_earlier(const KeyValueView& stored, std::int64_t revision) const {
+  return position_.has_history_files() && stored.info.create_revision <= revision &&
+         revision < stored.info.mod_revision;
+}
+
 Result<std::optional<KeyValue>> View::get(std::string_view key, std::int64_t revision) const {
   const auto present = database_->get(current_key(key), snapshot_);
   if (!present) return present.error();
   std::optional<KeyValue> found;
+  std::optional<KeyValueView> nearest;
   if (*present) {
     const auto version = decode_version(**present);
     if (!version) return database_->corruption("a key's record is damaged", key);
     const KeyValueView stored = version->of(key);
     if (was_present(stored, revision)) found.emplace(stored);
     if (version->info.mod_revision <= revision) return found;
+    if (had_earlier(stored, revision)) nearest = stored;
   }
   if (revision >= position_.revision) return found;
   const KeyRange only = KeyRange::only(key);
-  const PastCursor past(*database_, snapshot_, only, revision);
+  const PastCursor past(*this, only, revision);
   if (auto outcome = past.outcome(); !outcome) return outcome.error();
-  if (!past.at_end()) found.emplace(past.now());
+  if (!past.at_end()) nearest = past.now();
+  PutCursor puts(*this);
+  if (nearest && nearest->info.mod_revision > revision)
+    nearest = puts.find_earlier(*nearest, revision);
+  if (!puts.outcome()) return puts.outcome().error();
+  if (nearest) found.emplace(*nearest);
   return found;
 }
 
@@ -59,7 +74,10 @@ Result<std::optional<KeyValue>> View::version(std::string_view key,
     if (found->info.mod_revision != mod_revision) continue;
     return std::optional<KeyValue>(found->of(key));
   }
-  return std::optional<KeyValue>();
+  if (!position_.has_history_files()) return std::optional<KeyValue>();
+  auto found = get(key, mod_revision);
+  if (found && *found && (*found)->info.mod_revision != mod_revision) found->reset();
+  return found;
 }
 
 Result<void> View::scan(const KeyRange& range,
@@ -81,25 +99,30 @@ Result<void> View::scan_present(const KeyRange& range,
   return cursor.outcome();
 }
 
-// What was present at an old revision is either still present or in the history, never in both.
+// What was present at an old revision is either still present or in the history, never in both. If
+// a history file has it, the way there begins at the key's next version that a table has.
 Result<void> View::scan_past(const KeyRange& range,
                              std::int64_t revision,
                              const Visitor& visit,
                              const Pace& pace) const {
   PresentCursor present(*database_, snapshot_, range);
-  PastCursor past(*database_, snapshot_, range, revision, pace);
-  while (!present.at_end() || !past.at_end()) {
+  PastCursor past(*this, range, revision, pace);
+  PutCursor puts(*this);
+  while ((!present.at_end() || !past.at_end()) && past.outcome() && puts.outcome()) {
     if (pace) pace();
-    if (!present.at_end() && !was_present(present.now(), revision)) {
-      present.next();
-      continue;
-    }
     const bool is_past = present.at_end() || (!past.at_end() && past.now().key < present.now().key);
-    if (!visit(is_past ? past.now() : present.now())) break;
+    const KeyValueView& nearest = is_past ? past.now() : present.now();
+    if (is_past ? nearest.info.mod_revision <= revision : was_present(nearest, revision)) {
+      if (!visit(nearest)) break;
+    } else if (had_earlier(nearest, revision) &&
+               (is_past || past.at_end() || past.now().key != nearest.key)) {
+      const auto earlier = puts.find_earlier(nearest, revision);
+      if (earlier && !visit(*earlier)) break;
+    }
     is_past ? past.next() : present.next();
   }
   if (auto outcome = present.outcome(); !outcome) return outcome;
-  return past.outcome();
+  return past.outcome() ? puts.outcome() : past.outcome();
 }
 
 Result<std::int64_t> View::count(const KeyRange& range,
@@ -111,18 +134,17 @@ Result<std::int64_t> View::count(const KeyRange& range,
   // Every revision has a change at least, and those of deletions that are not carried out yet are
   // not recorded.
   if (*keys < age || !position_.deletions.empty()) return count_each(range, revision, pace);
-  const std::unique_ptr<leveldb::Iterator> changes(raw());
-  for (changes->Seek(change_key(revision + 1, 0)); changes->Valid(); changes->Next()) {
+  StoredChanges changes(*this, revision + 1);
+  for (; !changes.at_end(); changes.next()) {
     if (pace) pace();
-    if (!main_of_change(mvcc::view(changes->key()))) break;
-    const auto change = decode_change(mvcc::view(changes->value()));
-    if (!change) return database_->corruption("the record of a change is damaged");
+    const auto change = changes.change();
+    if (!change) return change.error();
     if (!range.contains(change->key)) continue;
     // Backwards: what it made is not there yet, what it ended still is.
     if (change->kind == Change::Kind::put) --*keys;
     if (change->previous != 0) ++*keys;
   }
-  if (!changes->status().ok()) return database_->error(changes->status());
+  if (auto outcome = changes.outcome(); !outcome) return outcome.error();
   return keys;
 }
 
@@ -172,6 +194,15 @@ std::unique_ptr<leveldb::Iterator> View::raw() const {
   options.snapshot = snapshot_;
   options.fill_cache = false;
   return std::unique_ptr<leveldb::Iterator>(database_->db().NewIterator(options));
+}
+
+Result<Records> View::expand_block(std::string_view key, std::string_view record) const {
+  const auto place = decode_block_place(*history_files_, key, record);
+  return place ? records_of_block(*history_files_, *place, compacted()) : place.error();
+}
+
+std::uint64_t View::used_bytes() const {
+  return database_->used_bytes() + database_->values().live_bytes() + position_.history_bytes;
 }
 
 }  // namespace kvstore::mvcc

@@ -33,7 +33,9 @@ class View {
     std::uint64_t format = 0;     ///< of the database, with every batch that needs another one
     FeatureLevel feature_level = {};
     auth::PolicyPtr policy = auth::initial_policy();  ///< users and roles; never null
+    std::uint64_t history_bytes = 0;                  ///< the sum of BlockPlace::counted_bytes
 
+    [[nodiscard]] bool has_history_files() const { return history_bytes > 0; }
     /// kvstore 0.2.0 cannot read value files. Below this level a member may go back to it.
     [[nodiscard]] bool allows_value_files() const {
       return feature_level.level >= kFirstGuardedLevel;
@@ -76,11 +78,18 @@ class View {
                                                     const Pace& pace = {}) const;
   /// Shows every record of the database as it is stored: for a copy of it.
   [[nodiscard]] std::unique_ptr<leveldb::Iterator> raw() const;
+  /// For a record of raw() in the index of the history files: the records that its block stands
+  /// for. Errors: as get().
+  [[nodiscard]] raftkit::Result<Records> expand_block(std::string_view key,
+                                                      std::string_view record) const;
+  /// The size of the store without its garbage, roughly. Each version counts once.
+  [[nodiscard]] std::uint64_t used_bytes() const;
   /// For reads of the database as it was.
   [[nodiscard]] const leveldb::Snapshot* snapshot() const { return snapshot_; }
 
   /// The files that the versions of this view refer to.
   [[nodiscard]] const ValueFiles& values() const { return *values_; }
+  [[nodiscard]] const ValueFiles& history_files() const { return *history_files_; }
 
   [[nodiscard]] Database& database() const { return *database_; }
   [[nodiscard]] const std::shared_ptr<Database>& database_handle() const { return database_; }
@@ -88,6 +97,8 @@ class View {
  private:
   /// Whether what stands in the table of present versions was there at `revision`.
   [[nodiscard]] bool was_present(const KeyValueView& stored, std::int64_t revision) const;
+  /// Whether the key of `stored` had an earlier version at `revision`, perhaps in a history file.
+  [[nodiscard]] bool had_earlier(const KeyValueView& stored, std::int64_t revision) const;
   [[nodiscard]] raftkit::Result<void> scan_present(const KeyRange& range,
                                                    const Visitor& visit,
                                                    const Pace& pace) const;
@@ -106,6 +117,7 @@ class View {
   Position position_;
   const leveldb::Snapshot* snapshot_;
   std::shared_ptr<const ValueFiles> values_;
+  std::shared_ptr<const ValueFiles> history_files_;
 };
 
 }  // namespace kvstore::mvcc

@@ -14,6 +14,7 @@
 
 #include "mvcc/database.hpp"
 #include "mvcc/event_collector.hpp"
+#include "mvcc/history/block_index.hpp"
 #include "mvcc/key_cache.hpp"
 #include "mvcc/key_counts.hpp"
 #include "mvcc/lease_records.hpp"
@@ -123,6 +124,12 @@ class Writer {
   /// Errors: as get().
   [[nodiscard]] raftkit::Result<void> move_value(const KeyValueView& loaded);
 
+  /// Whether small puts go to history files now.
+  [[nodiscard]] bool keeps_history_files() const;
+  /// Takes the block out of the index, and moves what is not compacted of it into the tables. Only
+  /// in a writer that changes no keys. Errors: as get().
+  [[nodiscard]] raftkit::Result<void> remove_block(const BlockPlace& place);
+
   /// No record refers to a value file any more, so the next commit may lower the store's format.
   void leave_value_files() { uses_value_files_ = false; }
   /// Whether rollback() has left garbage in a value file since the last call.
@@ -166,6 +173,10 @@ class Writer {
   static void detach(const KeyValueView& ended, leveldb::WriteBatch& batch);
   [[nodiscard]] raftkit::Result<void> carry_out_lease_deletion();
   [[nodiscard]] raftkit::Result<void> move_attached(const Attached& attached);
+  [[nodiscard]] bool fits_into_block(const KeyValueView& version) const;
+  void record_put(const KeyValue& next, const KeyValue* previous);
+  void store_block();
+  void store_history_bytes();
   void supersede(const KeyValue& previous);
   void record_change(const struct Change& change);
   void set_pending(const std::string& key, std::optional<KeyValue> version, const Tally& change);
@@ -188,7 +199,9 @@ class Writer {
   bool has_new_attached_ = false;
   std::size_t replaced_bytes_ = 0;
   std::size_t superseded_bytes_ = 0;
-  bool uses_value_files_ = position_.format == kFormatWithValueFiles;
+  bool uses_value_files_ = position_.format >= kFormatWithValueFiles;
+  std::uint64_t stored_history_bytes_ = position_.history_bytes;
+  BlockBuilder block_;
   bool has_wasted_values_ = false;
   std::int64_t separated_bytes_ = 0;  // in this revision
   leveldb::WriteBatch batch_;         // of the revisions that have ended

@@ -66,7 +66,8 @@ class DescriptorLimitedDisk final : public Disk {
 
   Result<std::unique_ptr<ReadableFile>> open_readable(const std::string& path) override {
     auto file = disk_.open_readable(path);
-    const bool stays_open = path.ends_with(".ldb") || path.ends_with(".val");
+    const bool stays_open =
+        path.ends_with(".ldb") || path.ends_with(".val") || path.ends_with(".hist");
     if (!file || !stays_open) return file;
     if (budget_.take_for_reading())
       return std::make_unique<HeldOpenFile>(*std::move(file), budget_);

@@ -174,6 +174,7 @@ class Server {
     mvcc::StoreOptions options;
     options.directory = home.directory;
     options.database.values.convert_below_bytes = make_quota(options_)->most_bytes() / 4 * 3;
+    options.database.history.has_files = options_.has_history_files;
     options.disk = home.disk;
     options.must_exist = !home.is_first_start;
     options.least_free_bytes = kFreeBytesForHistory;

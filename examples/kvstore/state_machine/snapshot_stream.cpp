@@ -49,9 +49,7 @@ class Source final : public raftkit::SnapshotSource {
 
   [[nodiscard]] const SnapshotMeta& meta() const override { return meta_; }
 
-  [[nodiscard]] std::uint64_t state_bytes() const override {
-    return view_->database().used_bytes() + view_->database().values().live_bytes();
-  }
+  [[nodiscard]] std::uint64_t state_bytes() const override { return view_->used_bytes(); }
 
   [[nodiscard]] Result<std::size_t> read(std::span<std::byte> buffer) override {
     std::size_t filled = 0;
@@ -78,11 +76,23 @@ class Source final : public raftkit::SnapshotSource {
       text_.append(kLengthsBytes, '\0');
       return {};
     }
-    const std::string_view key = mvcc::view(records_->key());
-    const auto value = exported(key, mvcc::view(records_->value()));
+    auto encoded = encode_record(mvcc::view(records_->key()), mvcc::view(records_->value()));
+    if (encoded) records_->Next();
+    return encoded;
+  }
+
+  Result<void> encode_record(std::string_view key, std::string_view stored) {
+    if (key == mvcc::kHistoryBytesKey) return {};
+    if (key[0] == mvcc::kBlockTable) {
+      const auto records = view_->expand_block(key, stored);
+      if (!records) return records.error();
+      for (const auto& [its_key, its_value] : *records)
+        append(its_key, its_value);
+      return {};
+    }
+    const auto value = exported(key, stored);
     if (!value) return value.error();
     if (deletions_.empty() || !carry_out_deletion(key, *value)) append(key, *value);
-    records_->Next();
     return {};
   }
 

@@ -68,8 +68,7 @@ ChangeCursor::ChangeCursor(const View& view,
     : view_(view),
       wanted_(union_of(std::move(wanted))),
       pace_(pace ? std::move(pace) : [] {}),
-      stored_(view.raw()) {
-  stored_->Seek(mvcc::change_key(begin, 0));
+      stored_(view, begin) {
   const Deletions& deletions = view.position().deletions;
   deletion_ = std::find_if(deletions.begin(), deletions.end(), [&](const Deletion& each) {
     return each.revision >= begin;
@@ -77,8 +76,8 @@ ChangeCursor::ChangeCursor(const View& view,
 }
 
 Result<std::optional<std::int64_t>> ChangeCursor::revision() const {
-  if (!stored_->status().ok()) return view_.database().error(stored_->status());
-  auto next = stored_->Valid() ? mvcc::main_of_change(mvcc::view(stored_->key())) : std::nullopt;
+  if (auto outcome = stored_.outcome(); !outcome) return outcome.error();
+  auto next = stored_.at_end() ? std::nullopt : std::optional(stored_.revision());
   if (deletion_ != view_.position().deletions.end())
     next = std::min(next.value_or(deletion_->revision), deletion_->revision);
   return next;
@@ -98,7 +97,7 @@ Result<void> ChangeCursor::read_from(std::int64_t revision,
   surveys_ = std::move(surveys);
   revision_ = revision;
   number_ = from.number;
-  if (number_ > 0) stored_->Seek(mvcc::change_key(revision, number_));
+  if (number_ > 0) stored_.seek(revision, number_);
   while (number_ > 0 && pending_up_to(number_ - 1) != nullptr)
     ++deletion_;
   current_ = from.deletion;
@@ -124,28 +123,18 @@ Result<void> ChangeCursor::read_rest(const Visit& visit) {
       continue;
     }
     pace_();
-    const auto change = decode(mvcc::view(stored_->value()));
+    const auto change = stored_.change();
     if (!change) return change.error();
     if (auto visited = visit(*change); !visited) return visited;
-    stored_->Next();
+    stored_.next();
     ++number_;
   }
-  if (!stored_->status().ok()) return view_.database().error(stored_->status());
-  return {};
+  return stored_.outcome();
 }
 
 std::optional<std::uint32_t> ChangeCursor::stored_number() const {
-  if (!stored_->Valid() || mvcc::main_of_change(mvcc::view(stored_->key())) != revision_)
-    return std::nullopt;
-  const std::string_view key = mvcc::view(stored_->key());
-  return static_cast<std::uint32_t>(
-      mvcc::decode_number(key.substr(1 + mvcc::kNumberBytes)).value_or(0));
-}
-
-Result<Change> ChangeCursor::decode(std::string_view record) const {
-  const auto change = mvcc::decode_change(record);
-  if (!change) return view_.database().corruption("the record of a change is damaged");
-  return *change;
+  if (stored_.at_end() || stored_.revision() != revision_) return std::nullopt;
+  return stored_.number();
 }
 
 const Deletion* ChangeCursor::pending_up_to(std::optional<std::uint32_t> number) const {
@@ -163,8 +152,8 @@ Result<void> ChangeCursor::set_aside(std::string_view first_key,
     const auto record =
         view_.database().get(mvcc::change_key(revision_, in_order.top()), view_.snapshot());
     if (!record) return record.error();
-    const auto change = decode(*record ? std::string_view(**record) : "");
-    if (!change) return change.error();
+    const auto change = *record ? mvcc::decode_change(**record) : std::nullopt;
+    if (!change) return view_.database().corruption("the record of a change is damaged");
     if (change->key < first_key) break;
     if (!is_wanted(change->key)) continue;
     deletion.early.emplace(change->key, change->previous);
@@ -182,21 +171,21 @@ Result<std::shared_ptr<const ChangeCursor::LargeDeletion>> ChangeCursor::survey(
   const auto set_aside_from = [&](std::string_view key) {
     return last_key < key ? Result<void>() : set_aside(key, in_order, *deletion);
   };
-  for (deletion->end = number_; stored_number() == deletion->end; stored_->Next()) {
+  for (deletion->end = number_; stored_number() == deletion->end; stored_.next()) {
     pace_();
-    const auto change = decode(mvcc::view(stored_->value()));
+    const auto change = stored_.change();
     if (!change) return change.error();
     if (change->kind != Change::Kind::erase) break;
     if (auto sorted = set_aside_from(change->key); !sorted) return sorted.error();
     in_order.push(deletion->end++);
     last_key = change->key;
   }
-  if (!stored_->status().ok()) return view_.database().error(stored_->status());
+  if (auto read = stored_.outcome(); !read) return read.error();
   deletion->pending = pending_up_to(deletion->end);
   if (deletion->pending != nullptr) {
     if (auto sorted = set_aside_from(deletion->pending->begin); !sorted) return sorted.error();
   }
-  stored_->Seek(mvcc::change_key(revision_, number_));
+  stored_.seek(revision_, number_);
   return surveys_[number_] = std::move(deletion);
 }
 
@@ -214,14 +203,14 @@ Result<void> ChangeCursor::read_large_deletion(std::string_view first_key, const
     if (goes_on()) outcome = visit({Change::Kind::erase, previous, key});
     return goes_on();
   };
-  for (; goes_on() && number_ < deletion.end && stored_->Valid(); ++number_, stored_->Next()) {
+  for (; goes_on() && number_ < deletion.end && !stored_.at_end(); ++number_, stored_.next()) {
     pace_();
-    const auto change = decode(mvcc::view(stored_->value()));
+    const auto change = stored_.change();
     if (!change) return change.error();
     if (is_wanted(change->key) && !deletion.early.contains(change->key))
       show(change->key, change->previous);
   }
-  if (!stored_->status().ok()) return view_.database().error(stored_->status());
+  if (auto read = stored_.outcome(); !read) return read.error();
   if (deletion.pending != nullptr) {
     if (auto read = goes_on() ? read_unmoved(first_key, show) : outcome; !read) return read;
     ++deletion_;

@@ -12,10 +12,9 @@
 #include <string_view>
 #include <vector>
 
-#include <leveldb/iterator.h>
-
 #include "raftkit/result.hpp"
 
+#include "mvcc/history/stored_changes.hpp"
 #include "mvcc/records.hpp"
 #include "mvcc/view.hpp"
 
@@ -51,7 +50,8 @@ class ChangeCursor {
   /// Limits the memory for the keys that were written again while their deletion was carried out.
   void limit_memory(std::size_t bytes) { max_bytes_ = bytes; }
 
-  /// Returns the next revision that has changes, or nothing at the end. Errors: io_error.
+  /// Returns the next revision that has changes, or nothing at the end. Errors: io_error,
+  /// corrupt_data.
   [[nodiscard]] raftkit::Result<std::optional<std::int64_t>> revision() const;
   /// Visits the changes of `revision`, which revision() has returned, and moves past them.
   /// Errors: io_error, corrupt_data, overloaded (see limit_memory()), and those of `visit`.
@@ -89,7 +89,6 @@ class ChangeCursor {
   [[nodiscard]] raftkit::Result<void> read_rest(const Visit& visit);
   /// The number of the stored change at the cursor, if it belongs to revision_.
   [[nodiscard]] std::optional<std::uint32_t> stored_number() const;
-  [[nodiscard]] raftkit::Result<mvcc::Change> decode(std::string_view record) const;
   /// The pending deletion of revision_ whose next change has `number` or a lower one.
   [[nodiscard]] const mvcc::Deletion* pending_up_to(std::optional<std::uint32_t> number) const;
   /// Moves the changes of `first_key` and of later keys from `in_order` to the early keys.
@@ -111,7 +110,7 @@ class ChangeCursor {
   const std::vector<mvcc::KeyRange> wanted_;  // sorted and disjoint
   const mvcc::Pace pace_;
   std::size_t max_bytes_ = std::numeric_limits<std::size_t>::max();
-  std::unique_ptr<leveldb::Iterator> stored_;
+  mvcc::StoredChanges stored_;
   mvcc::Deletions::const_iterator deletion_;  // the next pending deletion
   std::int64_t revision_ = 0;
   std::uint32_t number_ = 0;  // of the change at stored_, unless a gap comes first

@@ -26,6 +26,10 @@ Result<std::optional<mvcc::Event>> find_event(const mvcc::View& view,
                                               const Change& change,
                                               bool with_previous) {
   const auto version = [&](std::int64_t written) -> Result<std::optional<mvcc::KeyValue>> {
+    if (const mvcc::RecordedPut* put = change.recorded) {
+      const auto known = written == change.previous ? put->replaced : put->now;
+      if (known) return std::optional<mvcc::KeyValue>(*known);
+    }
     auto found = view.version(change.key, written);
     // A version that the compacted revision superseded is gone, even if that revision also wrote
     // it.

@@ -83,6 +83,7 @@ TEST_CASE("Store and snapshots have a format that the previous release refuses u
           "[kvstore][level]") {
   Machine machine;
   machine.set_step_bytes(1);
+  machine.set_history_options({.has_files = false});  // They would be emptied only afterwards.
   machine.reopen();
   for (int key = 0; key < 100; ++key)
     must(machine.put("k" + std::to_string(key), "v"));

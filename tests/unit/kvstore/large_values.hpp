@@ -68,16 +68,23 @@ inline void compact_all(Machine& machine) {
 }
 
 /// A retired file that a view still held is deleted up to a second later. This waits for that.
-[[nodiscard]] inline std::vector<std::string> value_files_of(Machine& machine) {
+[[nodiscard]] inline std::vector<std::string> files_of(Machine& machine,
+                                                       const mvcc::FileKind& kind) {
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
   for (;;) {
     std::vector<std::string> paths = machine.disk().files();
-    std::erase_if(paths,
-                  [](const std::string& path) { return !path.ends_with(mvcc::kValueFileSuffix); });
-    const bool is_settled = paths.size() <= machine.view()->values().by_number.size();
+    std::erase_if(paths, [&](const std::string& path) { return !path.ends_with(kind.suffix); });
+    const auto view = machine.view();
+    const auto& in_use =
+        kind.suffix == mvcc::kValueFile.suffix ? view->values() : view->history_files();
+    const bool is_settled = paths.size() <= in_use.by_number.size();
     if (is_settled || std::chrono::steady_clock::now() > deadline) return paths;
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
+}
+
+[[nodiscard]] inline std::vector<std::string> value_files_of(Machine& machine) {
+  return files_of(machine, mvcc::kValueFile);
 }
 
 [[nodiscard]] inline std::uint64_t value_file_bytes(Machine& machine) {

@@ -76,12 +76,18 @@ namespace kvstore::test {
   return meta;
 }
 
-/// How many raw records the store has, by table.
+/// How many raw records the store has, by table, with those that its history files stand for.
 [[nodiscard]] inline std::map<char, std::size_t> records_of(const mvcc::View& view) {
   std::map<char, std::size_t> counts;
   const auto records = view.raw();
-  for (records->SeekToFirst(); records->Valid(); records->Next())
+  for (records->SeekToFirst(); records->Valid(); records->Next()) {
     ++counts[records->key()[0]];
+    if (records->key()[0] != mvcc::kBlockTable) continue;
+    const auto expanded =
+        view.expand_block(mvcc::view(records->key()), mvcc::view(records->value()));
+    for (const auto& [key, value] : expanded.value())
+      ++counts[key[0]];
+  }
   return counts;
 }
 
@@ -106,6 +112,7 @@ class Machine {
     options.database.write_buffer_bytes = write_buffer_bytes_;
     options.database.stages.bytes = write_buffer_bytes_ / 2;
     options.database.values = values_;
+    options.database.history = history_;
     options.step_bytes = step_bytes_;
     auto opened = KvStateMachine::open(options);
     if (!opened) throw std::runtime_error(opened.error().message());
@@ -128,6 +135,7 @@ class Machine {
 
   /// From the next open() on.
   void set_value_options(const mvcc::ValueOptions& values) { values_ = values; }
+  void set_history_options(const mvcc::HistoryOptions& history) { history_ = history; }
 
   /// Of the entries from now on.
   void set_term(std::uint64_t term) { term_ = raftkit::Term{term}; }
@@ -248,6 +256,7 @@ class Machine {
   std::size_t write_buffer_bytes_ = std::size_t{64} << 10;
   std::size_t step_bytes_ = mvcc::StoreOptions().step_bytes;
   mvcc::ValueOptions values_;
+  mvcc::HistoryOptions history_;
   std::unique_ptr<KvStateMachine> machine_;
   std::uint64_t index_ = 0;
   raftkit::Term term_{1};

@@ -1,6 +1,8 @@
 // Random histories, compared with the twin.
 #include <algorithm>
+#include <array>
 #include <deque>
+#include <exception>
 #include <tuple>
 
 #include <catch2/catch.hpp>
@@ -49,6 +51,11 @@ enum class Action : std::uint8_t {
 /// What to do, and the seed of how.
 using Step = std::tuple<Action, std::uint32_t>;
 
+constexpr Step kRaise = {Action::change_level, 1};
+constexpr Step kRollBack = {Action::change_level, 0};
+/// A few puts fill a history file.
+const mvcc::ValueOptions kSmallFiles = {.file_bytes = 200, .least_garbage_bytes = 0};
+
 void showValue(Action action, std::ostream& os) {
   os << static_cast<int>(action);
 }
@@ -80,11 +87,35 @@ rc::Gen<std::vector<Step>> scripts() {
 /// The store and its twin.
 class Run {
  public:
-  Run(std::size_t write_buffer_bytes, std::size_t step_bytes, const mvcc::ValueOptions& values) {
+  Run(std::size_t write_buffer_bytes,
+      std::size_t step_bytes,
+      const mvcc::ValueOptions& values,
+      const mvcc::HistoryOptions& history)
+      : history_(history) {
     machine_.set_value_options(values);
+    machine_.set_history_options(history);
     machine_.set_write_buffer_bytes(write_buffer_bytes);
     machine_.set_step_bytes(step_bytes);
     machine_.reopen();
+  }
+
+  /// Writes each batch of `script` to the disk, which fails after `changes` changes, and then cuts
+  /// the power. Returns whether the script has ended before that.
+  bool cut_power_after(std::uint64_t changes, const std::vector<Step>& script) {
+    machine_.disk().fail_after(changes);
+    try {
+      for (const Step& step : script) {
+        take(step);
+        machine_.drain();
+      }
+    } catch (const std::exception&) {
+      // The member would stop here.
+    }
+    const bool has_ended = machine_.disk().sync_directory("store").has_value();
+    forget_batch();
+    RandomRequests random(changes);
+    lose_power(random);
+    return has_ended;
   }
 
   void take(const Step& step) {
@@ -122,6 +153,8 @@ class Run {
       case Action::read:
         return compare(random);
       case Action::reopen:
+        history_.has_files = seed % 3 != 0;
+        machine_.set_history_options(history_);
         return reopen();
       case Action::restore:
         return restore(random);
@@ -165,17 +198,20 @@ class Run {
 
   void end_batch(std::uint64_t skipped) {
     if (batch_.empty() && skipped == 0) return;
-    const auto results = machine_.apply(batch_, skipped);
     applied_ += skipped;
     // A transaction that reads history writes what precedes it, so a batch may be lost in part.
     for (Model& model : before_)
       past_[applied_++] = std::move(model);
     past_[applied_] = model_;
+    const auto results = machine_.apply(batch_, skipped);
     for (std::size_t at = 0; at < batch_.size(); ++at) {
       if (results[at].view() != expected_[at]) RC_LOG() << batch_[at].DebugString();
       RC_ASSERT(results[at].view() == expected_[at]);
     }
     RC_ASSERT(machine_.applied() == applied_);
+    forget_batch();
+  }
+  void forget_batch() {
     batch_.clear();
     before_.clear();
     expected_.clear();
@@ -343,6 +379,7 @@ class Run {
     compare(random);
   }
 
+  mvcc::HistoryOptions history_;
   Machine machine_;
   Model model_;
   std::uint64_t applied_ = 0;
@@ -365,12 +402,46 @@ TEST_CASE("After any history every read answers as the twin does, and power loss
     // Every value but the empty one is in a file, and every compaction collects garbage.
     const mvcc::ValueOptions eager = {
         .separate_bytes = 1, .file_bytes = 64, .least_garbage_bytes = 0};
-    const auto values = *rc::gen::arbitrary<bool>() ? eager : mvcc::ValueOptions();
-    Run run(buffer, step_bytes, values);
+    const auto values = *rc::gen::element(eager, kSmallFiles, mvcc::ValueOptions());
+    const mvcc::HistoryOptions history = {.block_bytes = *rc::gen::element<std::size_t>(1, 4096),
+                                          .versions_per_anchor = *rc::gen::element(2, 3, 16)};
+    Run run(buffer, step_bytes, values, history);
+    if (*rc::gen::arbitrary<bool>()) run.take(kRaise);
     for (const Step& step : script)
       run.take(step);
     run.finish();
   }));
+}
+
+TEST_CASE("A power cut at any write leaves the twin's history, in the tables and in history files",
+          "[kvstore][property][power_loss]") {
+  constexpr std::array kActions = {Action::put,
+                                   Action::put,
+                                   Action::put,
+                                   Action::put,
+                                   Action::transact,
+                                   Action::erase,
+                                   Action::end_batch,
+                                   Action::end_batch};
+  RandomRequests random(Catch::rngSeed());
+  std::vector<Step> script;
+  // The history begins in the tables, goes on in files, and returns to the tables.
+  for (const Step& turn :
+       {kRaise, Step{Action::sync, 0}, Step{Action::compact_physically, 1}, kRollBack, kRaise}) {
+    for (int i = 0; i < 12; ++i)
+      script.emplace_back(kActions.at(random.below(kActions.size())), random.below(1'000'000));
+    script.push_back(turn);
+  }
+  script.emplace_back(Action::compact_physically, 2);
+
+  std::uint64_t changes = 0;
+  for (bool has_ended = false; !has_ended; ++changes) {
+    INFO("after " << changes << " changes");
+    Run run(kSmallBuffer, kUsualStep, kSmallFiles, {.block_bytes = 1, .versions_per_anchor = 3});
+    has_ended = run.cut_power_after(changes, script);
+    run.finish();
+  }
+  CHECK(changes > script.size() / 2);
 }
 
 }  // namespace kvstore::test::property_test

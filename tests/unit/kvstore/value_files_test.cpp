@@ -46,17 +46,17 @@ class LastEvents final : public mvcc::Observer {
 
 TEST_CASE("A large value is written once, also when it becomes history", "[kvstore][values]") {
   Machine machine = machine_with_value_files();
-  must(machine.put("small", std::string(1023, 's')));
   CHECK(machine.view()->position().format == mvcc::kFormatWithLevel);
 
   must(machine.put("k", large_value(1)));
   must(machine.put("k", large_value(2)));
   must(machine.erase("k"));
 
-  CHECK(value_file_bytes(machine) == 2 * kLargeValueBytes);
   CHECK(machine.view()->position().format == mvcc::kFormatWithValueFiles);
-  CHECK(value_at(machine, "k", 3) == large_value(1));
-  CHECK(value_at(machine, "k", 4) == large_value(2));
+  must(machine.put("small", std::string(1023, 's')));
+  CHECK(value_file_bytes(machine) == 2 * kLargeValueBytes);
+  CHECK(value_at(machine, "k", 2) == large_value(1));
+  CHECK(value_at(machine, "k", 3) == large_value(2));
 }
 
 TEST_CASE("While a rollback is possible, large values stay in LevelDB", "[kvstore][values]") {

@@ -152,10 +152,10 @@ TEST_CASE("After a failed write the value log accepts nothing more", "[values]")
 }
 
 TEST_CASE("Only the exact name of a value file has a number", "[values]") {
-  CHECK(mvcc::value_file_number("000007.val") == 7U);
-  CHECK(mvcc::value_file_number("12345678.val") == 12345678U);
+  CHECK(mvcc::kValueFile.number_of("000007.val") == 7U);
+  CHECK(mvcc::kValueFile.number_of("12345678.val") == 12345678U);
   for (const char* other : {"7.val", "000000.val", "000007 (1).val", "000007.ldb", ".val"})
-    CHECK_FALSE(mvcc::value_file_number(other));
+    CHECK_FALSE(mvcc::kValueFile.number_of(other));
 }
 
 TEST_CASE("The emptiest files are collected, and no more than the goal needs", "[values]") {

@@ -128,10 +128,11 @@ void check_refusal(const raftkit::Result<Value>& result,
       const bool is_put = change.kind == mvcc::Change::Kind::put;
       std::string event = std::to_string(*revision) + (is_put ? " put " : " delete ");
       event += change.key;
-      // Watchers get no put that the compacted revision itself has superseded.
+      // Watchers get no version that the compacted revision itself has superseded.
       if (is_put && !view.version(change.key, *revision).value()) return raftkit::Result<void>();
       if (is_put) event += "=" + value_at(change.key, *revision);
-      if (change.previous != 0) event += " was " + value_at(change.key, change.previous);
+      if (change.previous != 0 && *revision > view.compacted())
+        event += " was " + value_at(change.key, change.previous);
       events.push_back(event);
       return raftkit::Result<void>();
     }));

@@ -5,6 +5,7 @@
 #include <rapidcheck.h>
 
 #include "history_model.hpp"
+#include "state_machine/features.hpp"
 #include "unit/kvstore/busy_compactor.hpp"
 
 namespace kvstore::test {
@@ -86,6 +87,11 @@ class Theatre {
         }) {
     for (int i = 0; i < kStreams; ++i)
       clients_.push_back(std::make_unique<Client>(*watched_.dispatcher));
+  }
+
+  /// From the next batch on, the puts go to history files.
+  void raise_level() {
+    batch_.push_back(command_of(level_change(FeatureLevelChange::RAISE, number_of(kNewestLevel))));
   }
 
   void take(const Deed& deed) {
@@ -310,8 +316,11 @@ TEST_CASE("Every watcher sees each revision once, in order and whole, or is told
     // Larger events are streamed from the history. 0 leaves the defaults.
     const auto loaded_bytes = *rc::gen::element<std::size_t>(0, 1, 200);
     Theatre theatre(step_bytes, held_bytes, loaded_bytes);
-    for (const Deed& deed : script)
-      theatre.take(deed);
+    const auto raised_at = *rc::gen::inRange<std::size_t>(0, script.size() + 1);
+    for (std::size_t at = 0; at < script.size(); ++at) {
+      if (at == raised_at) theatre.raise_level();
+      theatre.take(script[at]);
+    }
     theatre.finish();
   }));
 }

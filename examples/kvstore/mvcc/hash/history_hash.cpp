@@ -36,9 +36,10 @@ Result<bool> HistoryHash::step(std::size_t bytes) {
   for (read_bytes_ = 0; records_->Valid() && read_bytes_ < bytes; records_->Next()) {
     Result<void> added;
     if (is_version_key(view(records_->key()))) {
-      added = add_version();
+      added = add_version(view(records_->key()), view(records_->value()));
     } else {
       last_key_.clear();
+      if (records_->key()[0] == kBlockTable) added = add_block();
       if (records_->key()[0] == kLeaseTable) added = add_lease();
       if (records_->key()[0] == auth::kAuthTable)
         policy_sum_ += mix_bits(std::uint64_t{checksum(view(records_->key()))} << 32U |
@@ -59,13 +60,25 @@ std::uint32_t HistoryHash::value() const {
   return static_cast<std::uint32_t>(sum_ ^ (sum_ >> 32));
 }
 
-Result<void> HistoryHash::add_version() {
-  const auto key = key_of_version(view(records_->key()));
-  const auto version = decode_version(view(records_->value()));
+Result<void> HistoryHash::add_block() {
+  const auto records = view_->expand_block(view(records_->key()), view(records_->value()));
+  if (!records) return records.error();
+  for (const auto& [key, record] : *records) {
+    read_bytes_ += key.size() + record.size();
+    if (auto added = is_version_key(key) ? add_version(key, record) : Result<void>(); !added)
+      return added;
+  }
+  last_key_.clear();
+  return {};
+}
+
+Result<void> HistoryHash::add_version(std::string_view stored_key, std::string_view record) {
+  const auto key = key_of_version(stored_key);
+  const auto version = decode_version(record);
   if (!key || !version) return view_->database().corruption("a record is damaged");
   last_key_ = *key;
   const KeyValueView stored = version->of(*key);
-  if (records_->key()[0] == kHistoryTable) return add(stored, version->superseded_by);
+  if (stored_key[0] == kHistoryTable) return add(stored, version->superseded_by);
   // What a range deletion ended is moved to the history sooner on one member than on another.
   const Deletion* deletion = find_deletion(view_->position().deletions, stored);
   return add(stored, deletion == nullptr ? 0 : deletion->revision);

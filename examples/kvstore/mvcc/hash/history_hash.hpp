@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "mvcc/view.hpp"
 
@@ -36,9 +37,11 @@ class HistoryHash {
 
  private:
   [[nodiscard]] raftkit::Result<void> begin();
-  /// These functions add the iterator's current record.
-  [[nodiscard]] raftkit::Result<void> add_version();
+  /// These two functions add the iterator's current record.
+  [[nodiscard]] raftkit::Result<void> add_block();
   [[nodiscard]] raftkit::Result<void> add_lease();
+  [[nodiscard]] raftkit::Result<void> add_version(std::string_view stored_key,
+                                                  std::string_view record);
   [[nodiscard]] raftkit::Result<void> add(const KeyValueView& version, std::int64_t superseded_by);
 
   std::shared_ptr<const View> view_;

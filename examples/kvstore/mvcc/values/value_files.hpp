@@ -1,4 +1,4 @@
-// The value files of a store at one moment, for reading.
+// The value files or the history files of a store at one moment, for reading.
 #pragma once
 
 #include <cstddef>
@@ -18,21 +18,34 @@
 
 namespace kvstore::mvcc {
 
-inline constexpr std::string_view kValueFileSuffix = ".val";
+/// Value files and history files differ only in these words. What a reference points to is a large
+/// value in the former, and a block of puts in the latter.
+struct FileKind {
+  std::string_view suffix;
+  std::string_view name;
+  std::string_view content;
 
-[[nodiscard]] std::string value_file_path(const std::string& directory, std::uint32_t number);
-/// Returns the number in the name of a value file, or nothing for any other name.
-[[nodiscard]] std::optional<std::uint32_t> value_file_number(std::string_view name);
+  [[nodiscard]] std::string path(const std::string& directory, std::uint32_t number) const;
+  /// Returns the number in the name of such a file, or nothing for any other name.
+  [[nodiscard]] std::optional<std::uint32_t> number_of(std::string_view file_name) const;
+};
+inline constexpr FileKind kValueFile = {".val", "value file", "value"};
+inline constexpr FileKind kHistoryFile = {".hist", "history file", "block"};
 
-/// A set of open value files. The files stay on disk for as long as any set contains them.
+/// A set of open files of one kind. The files stay on disk for as long as any set contains them.
 /// Immutable.
 struct ValueFiles {
   std::string directory;
   std::map<std::uint32_t, std::shared_ptr<const raftkit::storage::ReadableFile>> by_number;
   std::shared_ptr<Damage> damage;
+  FileKind kind = kValueFile;
 
   /// Reports that the file of the value of `key` is missing.
   [[nodiscard]] raftkit::Error missing(std::string_view key, const ValueRef& ref) const;
+  /// Reports other damage. `how` ends a sentence about the value.
+  [[nodiscard]] raftkit::Error damaged(std::string_view key,
+                                       const ValueRef& ref,
+                                       const std::string& how) const;
 
   /// How much of a value has been read, and the checksum of that part.
   struct Progress {

@@ -21,15 +21,18 @@ constexpr std::size_t kValueBufferBytes = std::size_t{256} << 10;
 
 Result<std::unique_ptr<ValueLog>> ValueLog::open(Disk& disk,
                                                  const std::string& directory,
-                                                 const ValueOptions& options) {
+                                                 const ValueOptions& options,
+                                                 const FileKind& kind,
+                                                 std::shared_ptr<Damage> damage) {
   const auto names = disk.list(directory);
   if (!names) return names.error();
-  auto log = std::make_unique<ValueLog>(disk, directory, options);
-  ValueFiles files = *log->files_;
+  if (damage == nullptr) damage = std::make_shared<Damage>(options.log);
+  ValueFiles files = {directory, {}, std::move(damage), kind};
+  auto log = std::make_unique<ValueLog>(disk, options, files);
   for (const std::string& name : *names) {
-    const auto number = value_file_number(name);
+    const auto number = kind.number_of(name);
     if (!number) continue;
-    auto file = disk.open_readable(value_file_path(directory, *number));
+    auto file = disk.open_readable(kind.path(directory, *number));
     if (!file) return std::move(file).error();
     log->sizes_[*number] = (*file)->size();
     log->bytes_ += static_cast<std::int64_t>((*file)->size());
@@ -43,12 +46,12 @@ Result<std::unique_ptr<ValueLog>> ValueLog::open(Disk& disk,
   return log;
 }
 
-ValueLog::ValueLog(Disk& disk, const std::string& directory, const ValueOptions& options)
+ValueLog::ValueLog(Disk& disk, ValueOptions options, const ValueFiles& files)
     : disk_(disk),
-      directory_(directory),
-      options_(options),
-      files_(std::make_shared<const ValueFiles>(
-          ValueFiles{directory, {}, std::make_shared<Damage>(options.log)})) {}
+      directory_(files.directory),
+      kind_(files.kind),
+      options_(std::move(options)),
+      files_(std::make_shared<const ValueFiles>(files)) {}
 
 Result<ValueRef> ValueLog::append(std::string_view value, Age age) {
   if (!outcome_) return outcome_.error();
@@ -85,7 +88,7 @@ Result<ValueRef> ValueLog::append(std::string_view value, Tail& tail) {
 Result<void> ValueLog::begin_file(Tail& tail) {
   if (auto flushed = flush(tail); !flushed) return flushed;
   const std::uint32_t number = ++last_number_;
-  const std::string path = value_file_path(directory_, number);
+  const std::string path = kind_.path(directory_, number);
   auto file = disk_.open_writable(path, Disk::Open::create_new);
   if (!file) return std::move(file).error();
   auto for_sync = disk_.open_writable(path, Disk::Open::append);
@@ -159,7 +162,7 @@ bool ValueLog::delete_retired() {
       ++file;
       continue;
     }
-    const std::string path = value_file_path(directory_, file->first);
+    const std::string path = kind_.path(directory_, file->first);
     file = retired_.erase(file);
     // If this fails, the garbage collection after the next start finds the file unused.
     (void)disk_.remove_file(path);
@@ -170,6 +173,17 @@ bool ValueLog::delete_retired() {
 std::shared_ptr<const ValueFiles> ValueLog::files() const {
   const std::lock_guard lock(mutex_);
   return files_;
+}
+
+Result<void> ValueLog::check_space(std::uint64_t count) const {
+  const std::uint64_t needed = options_.file_bytes * count;
+  const auto free_bytes = free_disk_bytes();
+  if (!free_bytes) return free_bytes.error();
+  if (*free_bytes >= needed) return {};
+  return raftkit::Error(raftkit::Errc::out_of_space,
+                        "moving " + std::string(kind_.content) + "s in " + directory_ + " needs " +
+                            std::to_string(needed) + " bytes of free disk space, but there are " +
+                            std::to_string(*free_bytes));
 }
 
 std::uint64_t ValueLog::live_bytes() const {

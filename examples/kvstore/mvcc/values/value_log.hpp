@@ -1,4 +1,4 @@
-// The append-only files that hold a store's large values.
+// The append-only files that hold a store's large values, or the blocks of its history.
 #pragma once
 
 #include <array>
@@ -48,13 +48,17 @@ class ValueLog {
   /// The sizes of files in bytes, by file number.
   using Sizes = std::map<std::uint32_t, std::uint64_t>;
 
-  /// Opens the value files in `directory`. All of them are sealed, so a torn write at the end of a
-  /// file is only garbage. `disk` must outlive the log. Errors: io_error.
-  [[nodiscard]] static raftkit::Result<std::unique_ptr<ValueLog>> open(raftkit::storage::Disk& disk,
-                                                                       const std::string& directory,
-                                                                       const ValueOptions& options);
+  /// Opens the files of `kind` in `directory`. All of them are sealed, so a torn write at the end
+  /// of a file is only garbage. `disk` must outlive the log. Without `damage`, the log has a record
+  /// of its own. Errors: io_error.
+  [[nodiscard]] static raftkit::Result<std::unique_ptr<ValueLog>> open(
+      raftkit::storage::Disk& disk,
+      const std::string& directory,
+      const ValueOptions& options,
+      const FileKind& kind = kValueFile,
+      std::shared_ptr<Damage> damage = nullptr);
 
-  ValueLog(raftkit::storage::Disk& disk, const std::string& directory, const ValueOptions& options);
+  ValueLog(raftkit::storage::Disk& disk, ValueOptions options, const ValueFiles& files);
   ValueLog(const ValueLog&) = delete;
   ValueLog& operator=(const ValueLog&) = delete;
   ValueLog(ValueLog&&) = delete;
@@ -86,6 +90,11 @@ class ValueLog {
   [[nodiscard]] raftkit::Result<std::uint64_t> free_disk_bytes() const {
     return disk_.free_bytes(directory_);
   }
+  /// Fails with out_of_space unless the disk has room for `count` more files. Threads: any.
+  [[nodiscard]] raftkit::Result<void> check_space(std::uint64_t count) const;
+  /// A change of the format may free no space, so it stops before the Raft log has to refuse
+  /// writes.
+  [[nodiscard]] raftkit::Result<void> check_space_for_conversion() const { return check_space(16); }
   [[nodiscard]] const ValueOptions& options() const { return options_; }
 
   /// Garbage is the bytes of values that no record refers to any more. The count decides only when
@@ -113,6 +122,7 @@ class ValueLog {
 
   raftkit::storage::Disk& disk_;
   const std::string directory_;
+  const FileKind kind_;
   const ValueOptions options_;
   std::array<Tail, 2> tails_;  // by Age
   Sizes sizes_;

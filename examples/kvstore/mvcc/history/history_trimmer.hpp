@@ -1,0 +1,53 @@
+// The component that removes blocks from the front of the history files, and deletes the files.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <vector>
+
+#include "raftkit/result.hpp"
+
+#include "mvcc/database.hpp"
+#include "mvcc/history/block_index.hpp"
+#include "mvcc/value_collector.hpp"
+
+namespace kvstore::mvcc {
+
+/// Each step leaves a complete store, so the work can be interrupted at any point. A file is
+/// deleted only when no block in it has a record in the index, and that state is durable.
+///
+/// All functions have these errors: io_error · out_of_space · corrupt_data · stopped.
+/// Owner: the compactor's thread.
+class HistoryTrimmer {
+ public:
+  HistoryTrimmer(Database& database,
+                 ValueCollector::Hooks hooks,
+                 const std::atomic<bool>& is_stopping);
+
+  /// Removes the blocks that are compacted. It does not read them, so they may be damaged.
+  [[nodiscard]] raftkit::Result<void> remove_compacted();
+  /// Moves all blocks into the tables if the store must not keep history files.
+  [[nodiscard]] raftkit::Result<void> maybe_convert();
+  /// Moves the rest of a file that is partly compacted into the tables, if the disk has the space.
+  [[nodiscard]] raftkit::Result<void> defragment();
+
+ private:
+  using MustGo = std::function<bool(const Writer&, const BlockPlace&)>;
+
+  /// The oldest blocks, as many as one step removes.
+  [[nodiscard]] raftkit::Result<std::vector<BlockPlace>> read_front() const;
+  /// Removes blocks up to the first one that may stay. Returns whether there may be more.
+  [[nodiscard]] raftkit::Result<bool> step(const MustGo& must_go);
+  [[nodiscard]] raftkit::Result<void> move_into_tables(const MustGo& must_go);
+  [[nodiscard]] raftkit::Result<void> delete_unused_files();
+
+  Database& database_;
+  ValueLog& files_;
+  const ValueCollector::Hooks hooks_;
+  const std::atomic<bool>& is_stopping_;
+  // No block ends before this revision. A seek to the beginning would pass all removed records.
+  std::int64_t first_revision_ = 0;
+};
+
+}  // namespace kvstore::mvcc

@@ -1,0 +1,261 @@
+// The history of small puts, which the store appends to files. property_test.cpp compares its reads
+// with the twin's.
+#include <cstddef>
+#include <cstdint>
+#include <random>
+#include <string>
+#include <vector>
+
+#include <catch2/catch.hpp>
+
+#include "large_values.hpp"
+#include "mvcc/history/stored_changes.hpp"
+
+namespace kvstore::test::history_files_test {
+
+namespace {
+
+constexpr std::size_t kValueBytes = 500;
+
+/// Different numbers give different values, which cannot be compressed.
+std::string small_value(std::int64_t number) {
+  std::mt19937 random(static_cast<std::uint32_t>(number));
+  std::string value(kValueBytes, '\0');
+  for (char& each : value)
+    each = static_cast<char>(random());
+  return value;
+}
+
+/// Each put is a block, and has the value of its revision.
+void overwrite(Machine& machine, const std::string& key, int count) {
+  for (int i = 0; i < count; ++i)
+    must(machine.put(key, small_value(machine.view()->revision() + 1)));
+}
+
+std::vector<std::string> history_files_of(Machine& machine) {
+  return files_of(machine, mvcc::kHistoryFile);
+}
+
+std::size_t stored_records(const Machine& machine, char table) {
+  const auto view = machine.view();
+  const auto records = view->raw();
+  std::size_t count = 0;
+  for (records->Seek({&table, 1}); records->Valid() && records->key()[0] == table; records->Next())
+    ++count;
+  return count;
+}
+
+void reopen_without_files(Machine& machine) {
+  machine.set_history_options({.has_files = false});
+  machine.reopen();
+  wait_until_idle(machine);
+}
+
+}  // namespace
+
+TEST_CASE("Only every sixteenth overwrite of a small value reaches the tables of the history",
+          "[kvstore][history]") {
+  Machine machine = machine_with_value_files();
+
+  overwrite(machine, "k", 65);
+
+  CHECK(stored_records(machine, mvcc::kHistoryTable) == 4);
+  CHECK(stored_records(machine, mvcc::kChangeTable) == 4);
+  CHECK(machine.view()->position().format == mvcc::kFormatWithHistoryFiles);
+  for (std::int64_t revision = 2; revision <= 66; ++revision)
+    CHECK(value_at(machine, "k", revision) == small_value(revision));
+}
+
+TEST_CASE("A store that 0.2.0 must be able to read has no history files", "[kvstore][history]") {
+  Machine machine;
+  if (GENERATE(false, true)) {
+    allow_value_files(machine);
+    overwrite(machine, "k", 3);
+    prepare_rollback(machine);
+  }
+
+  overwrite(machine, "k", 3);
+
+  CHECK(history_files_of(machine).empty());
+  CHECK(machine.view()->position().format == mvcc::kFormat);
+}
+
+TEST_CASE("A read of an old revision needs only the blocks up to the key's next anchor",
+          "[kvstore][history]") {
+  Machine machine = machine_with_value_files();
+  overwrite(machine, "k", 1000);
+  const std::vector<std::string> files = history_files_of(machine);
+  REQUIRE(files.size() > 50);
+
+  for (std::size_t at = 4; at < files.size(); ++at)
+    machine.disk().set_content(files[at], "");
+
+  for (std::int64_t revision = 2; revision < 40; ++revision) {
+    CHECK(value_at(machine, "k", revision) == small_value(revision));
+    CHECK(
+        machine.view()->scan({"", std::nullopt}, revision, [&](const mvcc::KeyValueView& version) {
+          CHECK(version.value == small_value(revision));
+          return true;
+        }));
+  }
+}
+
+TEST_CASE("A compaction deletes whole history files, as soon as no reader needs them",
+          "[kvstore][history]") {
+  Machine machine = machine_with_value_files();
+  overwrite(machine, "k", 200);
+  const std::size_t files_before = history_files_of(machine).size();
+  auto reader = machine.view();
+
+  must(machine.compact(150));
+  wait_until_idle(machine);
+
+  CHECK(evaluate(*reader, range_of("k", "", 3)).value().kvs(0).value() == small_value(3));
+  reader.reset();
+  CHECK(history_files_of(machine).size() <= files_before / 4 + 2);
+  CHECK(value_at(machine, "k", 150) == small_value(150));
+  CHECK(mvcc::StoredChanges(*machine.view(), 150).revision() == 150);
+}
+
+TEST_CASE("A defragmentation frees the compacted part of a history file", "[kvstore][history]") {
+  Machine machine;
+  allow_value_files(machine);
+  overwrite(machine, "k", 100);
+  must(machine.compact(99));
+  const auto hash = hash_of(machine);
+  wait_until_idle(machine);
+  REQUIRE(history_files_of(machine).size() == 1);
+
+  must(defragment_now(machine));
+
+  CHECK(history_files_of(machine).empty());
+  CHECK(hash_of(machine) == hash);
+  CHECK(value_at(machine, "k", 99) == small_value(99));
+}
+
+TEST_CASE("The quota counts a version once, although a history file repeats it",
+          "[kvstore][history]") {
+  constexpr int count = 200;
+  Machine machine = machine_with_value_files();
+  for (int i = 0; i < count; ++i)
+    overwrite(machine, std::to_string(i), 1);
+  const std::uint64_t of_creations = machine.view()->position().history_bytes;
+  CHECK(of_creations < count * kValueBytes / 10);
+
+  for (int i = 0; i < count; ++i)
+    overwrite(machine, std::to_string(i), 1);
+  machine.reopen();
+
+  const std::uint64_t of_overwrites = machine.view()->position().history_bytes - of_creations;
+  CHECK(of_overwrites > count * kValueBytes);
+  CHECK(of_overwrites < count * kValueBytes * 11 / 10);
+  CHECK((*machine).sizes().in_use_bytes > machine.view()->position().history_bytes);
+}
+
+TEST_CASE("The puts of a revision beyond a full block go to the tables", "[kvstore][history]") {
+  constexpr int count = 300;
+  Machine machine = machine_with_value_files();
+  for (int round = 0; round < 3; ++round) {
+    Txn txn;
+    // Each key is in a block in one round, and in the tables in another.
+    for (int i = 0; i < count; ++i)
+      txn.then(put_of(std::to_string((i + round * count / 3) % count), small_value(round)));
+    must(machine.txn(txn));
+  }
+  CHECK(stored_records(machine, mvcc::kChangeTable) > count);
+  CHECK(records_of(*machine.view())[mvcc::kChangeTable] == std::size_t{3} * count);
+
+  for (int round = 0; round < 3; ++round) {
+    for (int i = 0; i < count; ++i) {
+      const auto version = machine.view()->version(std::to_string(i), 2 + round).value();
+      CHECK(version.value_or(mvcc::KeyValue()).value == small_value(round));
+    }
+  }
+}
+
+TEST_CASE("The puts of a refused transaction are in no block", "[kvstore][history]") {
+  Machine machine = machine_with_value_files();
+  must(machine.put("large", std::string(std::size_t{2} << 20, 'v')));
+  // Each range returns all keys, which together exceeds the limit of a response.
+  Command refused = command_of(Txn().then(put_of("z", "refused")).request());
+  refused.set_limits(number_of(kNewestLevel));
+  for (int i = 0; i < 100; ++i)
+    *refused.mutable_txn()->add_success()->mutable_request_range() = everything();
+
+  const auto results =
+      machine.apply({command_of(put_of("a", "1")), refused, command_of(put_of("b", "2"))});
+
+  REQUIRE(is_refusal(results[1]));
+  const auto view = machine.view();
+  std::vector<std::string> keys;
+  for (mvcc::StoredChanges changes(*view, 3); !changes.at_end(); changes.next())
+    keys.emplace_back(changes.change().value().key);
+  CHECK(keys == std::vector<std::string>{"a", "b"});
+}
+
+TEST_CASE("Without history files, a store returns to a format that 0.5.0 reads",
+          "[kvstore][history]") {
+  Machine machine = machine_with_value_files();
+  overwrite(machine, "k", 300);
+  must(machine.compact(20));
+  const auto hash = hash_of(machine);
+
+  reopen_without_files(machine);
+
+  CHECK(history_files_of(machine).empty());
+  CHECK(machine.view()->position().format <= mvcc::kFormatWithValueFiles);
+  CHECK_FALSE(machine.view()->database().get(mvcc::kHistoryBytesKey, nullptr).value());
+  CHECK(stored_records(machine, mvcc::kBlockTable) == 0);
+  CHECK(stored_records(machine, mvcc::kHistoryTable) == 281);
+  CHECK(hash_of(machine) == hash);
+}
+
+TEST_CASE("The way back waits for disk space, and a compaction needs none", "[kvstore][history]") {
+  Machine machine;
+  allow_value_files(machine);
+  overwrite(machine, "k", 20);
+  machine.disk().set_capacity(std::uint64_t{32} << 20);
+
+  reopen_without_files(machine);
+  CHECK(machine.view()->position().format == mvcc::kFormatWithHistoryFiles);
+
+  if (GENERATE(false, true)) {
+    machine.disk().set_capacity(std::uint64_t{1} << 30);
+    reopen_without_files(machine);
+    CHECK(value_at(machine, "k", 5) == small_value(5));
+  } else {
+    overwrite(machine, "k", 1);
+    compact_all(machine);
+  }
+  CHECK(history_files_of(machine).empty());
+  CHECK(machine.view()->position().format <= mvcc::kFormatWithValueFiles);
+}
+
+TEST_CASE("A damaged history file fails only the reads that need it, until it is compacted",
+          "[kvstore][history]") {
+  Machine machine = machine_with_value_files();
+  overwrite(machine, "k", 60);
+  const std::string path = history_files_of(machine).front();
+  if (GENERATE(false, true)) {
+    machine.disk().set_content(path, std::string(machine.disk().file_size(path).value(), 'x'));
+  } else {
+    must(machine.disk().remove_file(path));
+  }
+  machine.reopen();
+
+  const auto old = machine.read(range_of("k", "", 3));
+  REQUIRE(old.error() == raftkit::Errc::corrupt_data);
+  CHECK_THAT(old.error().message(), Catch::Contains(path));
+  CHECK(mvcc::StoredChanges(*machine.view(), 2).outcome().error() == raftkit::Errc::corrupt_data);
+  CHECK_THROWS(hash_of(machine));
+  CHECK_THROWS(machine.capture());
+  CHECK(machine.view()->database().damage().is_known());
+  overwrite(machine, "k", 1);
+  CHECK(value_at(machine, "k", 50) == small_value(50));
+
+  compact_all(machine);
+  (void)hash_of(machine);
+  CHECK_FALSE(machine.view()->database().damage().is_known());
+}
+
+}  // namespace kvstore::test::history_files_test
