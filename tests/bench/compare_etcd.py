@@ -36,6 +36,8 @@ EXAMPLES = """examples:
       leases, watchers and instances that come and go; kv_registry.hpp describes the load
   --loads go
       puts and gets through etcd's own Go client
+  --loads history
+      overwrites with compaction, reads of old revisions, and watchers that catch up
   --loads storm --seconds 20 --rounds 1
       a service registry while 40 clients keep listing
   --memory 256 --systems kvstore
@@ -60,6 +62,15 @@ LOADS = {
     "lease grant": "--op lease-grant",
     "lease keep-alive": "--op keep-alive",
 }
+# Arguments of go-bench, after 100,000 overwrites of 10,000 keys.
+HISTORY_LOADS = {
+    "get": "--op get",
+    "get, 90,000 revisions back": "--op get --behind 90000",
+    "list of 500": "--op list --clients 4 --listed 500",
+    "list of 500, 5,000 revisions back": "--op list --clients 4 --listed 500 --behind 5000",
+    "page of 500, 100 revisions back": "--op list --clients 4 --limit 500 --behind 100",
+    "replayed event": "--op replay --clients 1 --behind 90000",
+}
 REGISTRIES = {"registry": 10_000, "small-registry": 1000}
 LARGE_LOADS = {"large: linearizable get": "--op get", "large: range of 100 keys": "--op range", "large: put": "--op put"}
 
@@ -77,6 +88,22 @@ def go_measurements(cluster, _group, options):
     for name in filter(re.compile(options.only).search, (name for name in LOADS if name.startswith(("put", "linearizable")))):
         for _ in range(options.turns):
             yield f"Go client: {name}", cluster.load(f"{LOADS[name]} --seconds {options.seconds}", cluster.send_with_go)
+
+
+def history_measurements(cluster, _group, options):
+    is_wanted = re.compile(options.only).search
+    if is_wanted("overwrite"):
+        cluster.send("--op put --fill 10000")
+        cluster.come_to_rest()
+        yield "history: overwrite, 1000 clients", cluster.load("--op put --clients 1000 --requests 200000 --compact-every 100000 --seconds 600")
+    if not any(map(is_wanted, HISTORY_LOADS)):
+        return
+    cluster.send_with_go("--op fill")
+    cluster.send_with_go("--op overwrite --behind 100000")
+    cluster.come_to_rest()
+    for name in filter(is_wanted, HISTORY_LOADS):
+        for _ in range(options.turns):
+            yield f"history: {name}", cluster.load(f"{HISTORY_LOADS[name]} --seconds {options.seconds}", cluster.send_with_go)
 
 
 def basic_measurements(cluster, _group, options):
@@ -99,7 +126,7 @@ def basic_measurements(cluster, _group, options):
         yield "large: all start after kill -9", {"ms": 1000 * seconds}
 
 
-GROUPS = {"basic": basic_measurements, "go": go_measurements, "storm": storm.measurements,
+GROUPS = {"basic": basic_measurements, "go": go_measurements, "history": history_measurements, "storm": storm.measurements,
           **dict.fromkeys(REGISTRIES, registry_measurements), **dict.fromkeys(value_loads.SIZES, value_loads.measurements)}
 
 
@@ -178,7 +205,7 @@ def parse():
     parser.add_argument("--soak", metavar="MINUTES", type=int, help="instead of --loads: overwrites small values, and reports each minute")
     parser.add_argument("--memory", metavar="MIB", type=int, help="instead of --loads: the peak memory of members with this limit")
     options = parser.parse_args()
-    if "+" in options.systems and (options.memory or {"go", "storm"} & set(options.loads)):
+    if "+" in options.systems and (options.memory or {"go", "history", "storm"} & set(options.loads)):
         parser.error("the loads of the Go client have neither TLS nor auth")
     if not set(options.loads) <= set(groups):
         parser.error(f"--loads {','.join(options.loads)}: choose among {','.join(groups)}")

@@ -22,10 +22,12 @@ import (
 
 var (
 	endpoints = flag.String("endpoints", "", "of all members")
-	operation = flag.String("op", "", "fill, put, get, list or registry")
+	operation = flag.String("op", "", "fill, put, overwrite, get, list, replay or registry")
 	clients   = flag.Int("clients", 100, "callers that each wait for their answer")
 	keys      = flag.Int("keys", 10000, "in the store")
 	listed    = flag.Int("listed", 10000, "keys in one list")
+	limit     = flag.Int64("limit", 0, "keys in the response to a list, or 0 for all")
+	behind    = flag.Int64("behind", 0, "revisions that overwrite adds, and that get, list and replay go back")
 	size      = flag.Int("bytes", 256, "of a value")
 	seconds   = flag.Float64("seconds", 4, "after which no further call begins")
 	ctx       = context.Background()
@@ -111,6 +113,51 @@ func fill() figures {
 	return figures{}
 }
 
+func overwrite() figures {
+	all, left := connect((*clients+9)/10), *behind
+	inParallel(*clients, func(caller int) {
+		for atomic.AddInt64(&left, -1) >= 0 {
+			_, err := all[caller%len(all)].Put(ctx, key(rand.Intn(*keys)), value())
+			must(err)
+		}
+	})
+	return figures{}
+}
+
+// revision is the one that a read asks for, or 0 for the newest.
+func revision() int64 {
+	if *behind == 0 {
+		return 0
+	}
+	response, err := connect(1)[0].Get(ctx, "none")
+	must(err)
+	return response.Header.Revision - *behind
+}
+
+func get() figures {
+	old := clientv3.WithRev(revision())
+	return repeat(func() clientv3.Op { return clientv3.OpGet(key(rand.Intn(*keys)), old) })
+}
+
+// replay counts the events, with their previous values, of watchers that begin in the past.
+func replay() figures {
+	all, first := connect(*clients), revision()+1
+	result := measure(*clients, 0, func(caller int) error {
+		watching, cancel := context.WithCancel(ctx)
+		defer cancel()
+		responses := all[caller].Watch(watching, "/objects/", clientv3.WithPrefix(), clientv3.WithRev(first), clientv3.WithPrevKV())
+		for left := *behind; left > 0; {
+			response := <-responses
+			must(response.Err())
+			left -= int64(len(response.Events))
+		}
+		return nil
+	})
+	result["done"] *= float64(*behind)
+	result["/s"] *= float64(*behind)
+	return result
+}
+
 // repeat uses one connection for ten callers.
 func repeat(next func() clientv3.Op) figures {
 	all := connect((*clients + 9) / 10)
@@ -130,10 +177,10 @@ func (unread) Marshal(request interface{}) ([]byte, error) {
 }
 
 func list() figures {
-	all := connect(*clients)
+	all, old := connect(*clients), revision()
 	return measure(*clients, 0, func(caller int) error {
 		first := rand.Intn(*keys / *listed) * *listed
-		request := &etcdserverpb.RangeRequest{Key: []byte(key(first)), RangeEnd: []byte(key(first + *listed))}
+		request := &etcdserverpb.RangeRequest{Key: []byte(key(first)), RangeEnd: []byte(key(first + *listed)), Revision: old, Limit: *limit}
 		_, err := etcdserverpb.NewKVClient(all[caller].ActiveConnection()).Range(ctx, request, grpc.ForceCodec(unread{}),
 			grpc.MaxCallRecvMsgSize(1<<31-1))
 		return err
@@ -183,11 +230,10 @@ func registry() figures {
 func main() {
 	flag.Parse()
 	load, known := map[string]func() figures{
-		"fill": fill, "list": list, "registry": registry,
+		"fill": fill, "overwrite": overwrite, "get": get, "list": list, "replay": replay, "registry": registry,
 		"put": func() figures {
 			return repeat(func() clientv3.Op { return clientv3.OpPut(key(rand.Intn(*keys)), value()) })
 		},
-		"get": func() figures { return repeat(func() clientv3.Op { return clientv3.OpGet(key(rand.Intn(*keys))) }) },
 	}[*operation]
 	if !known || *endpoints == "" {
 		flag.Usage()
