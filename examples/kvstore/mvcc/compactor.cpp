@@ -107,7 +107,8 @@ void Compactor::run() {
       has_more_to_do_ = false;
     }
     const Result<void> done = work(goal);
-    if (is_stopping_) return;
+    // A snapshot replaces the database a moment before it stops this thread.
+    if (is_stopping_ || (!done && done.error() == Errc::stopped)) return;
     if (!done) {
       pause_after(done.error());
       continue;
@@ -133,7 +134,9 @@ Result<void> Compactor::work(std::int64_t revision) {
   // First: what they ended may be old enough to go.
   if (auto carried_out = repeat(options_.carry_out_deletions); !carried_out) return carried_out;
   if (auto removed = repeat([&] { return step(revision); }); !removed) return removed;
-  if (auto trimmed = history_trimmer_.remove_compacted(); !trimmed) return trimmed;
+  const auto has_trimmed = history_trimmer_.remove_compacted();
+  if (!has_trimmed) return has_trimmed.error();
+  has_removed_ = has_removed_ || *has_trimmed;
   if (auto forgotten = repeat([&] { return forget_lease_sums(revision); }); !forgotten)
     return forgotten;
   // Callers are told that it is gone, and a merge of tables drops only what LevelDB knows to be.

@@ -10,7 +10,7 @@
 //   u                        -> users and roles: auth/records.hpp
 //   m NAME                   -> applied index, revision, compacted revision, format, deletions that
 //                               are not carried out yet, how many leases there are,
-//                               alarms, feature level
+//                               alarms, feature level, the totals of the history files
 //
 // The record of a version holds its value, or a reference to it in a value file.
 #pragma once
@@ -31,7 +31,7 @@ inline constexpr std::string_view kKeyCountsKey = "mcensus";
 inline constexpr std::string_view kCompactedKey = "mcompacted";
 inline constexpr std::string_view kDeletionsKey = "mdeletions";
 inline constexpr std::string_view kFormatKey = "mformat";
-inline constexpr std::string_view kHistoryBytesKey = "mhistory";
+inline constexpr std::string_view kHistoryTotalsKey = "mhistory";
 /// The compacted revision of an import, which need not have any changes.
 inline constexpr std::string_view kImportedKey = "mimported";
 inline constexpr std::string_view kLeasesKey = "mleases";

@@ -54,6 +54,19 @@ Result<void> write_first_records(Database& database) {
   return database.write(first, Durability::synced);
 }
 
+/// Both are 0 if there is no such record.
+Result<std::pair<std::uint64_t, std::uint64_t>> read_two_numbers(Database& database,
+                                                                 std::string_view key) {
+  const auto stored = database.get(key, nullptr);
+  if (!stored) return stored.error();
+  const std::string both = stored->value_or(std::string(2 * kNumberBytes, '\0'));
+  const auto first = decode_number(both.substr(0, kNumberBytes));
+  const auto second = first ? decode_number(both.substr(kNumberBytes)) : std::nullopt;
+  if (!first || !second)
+    return database.corruption("the record " + std::string(key) + " is damaged");
+  return std::pair(*first, *second);
+}
+
 /// Where an existing database stands.
 Result<View::Position> read_position(Database& database, std::uint32_t newest_level) {
   const auto number = [&](std::string_view key) -> Result<std::uint64_t> {
@@ -75,22 +88,17 @@ Result<View::Position> read_position(Database& database, std::uint32_t newest_le
   const auto applied = number(kAppliedKey);
   const auto revision = number(kRevisionKey);
   const auto compacted = number(kCompactedKey);
-  const auto history_bytes =
-      *format == kFormatWithHistoryFiles ? number(kHistoryBytesKey) : Result<std::uint64_t>(0);
-  for (const auto* each : {&applied, &revision, &compacted, &history_bytes}) {
+  for (const auto* each : {&applied, &revision, &compacted}) {
     if (!*each) return each->error();
   }
   const auto stored = database.get(kDeletionsKey, nullptr);
   if (!stored) return stored.error();
   auto deletions = decode_deletions(stored->value_or(""));
   if (!deletions) return database.corruption("the record of deletions is damaged");
-  const auto leases = database.get(kLeasesKey, nullptr);
+  const auto leases = read_two_numbers(database, kLeasesKey);
   if (!leases) return leases.error();
-  const std::string totals = leases->value_or(std::string(2 * kNumberBytes, '\0'));
-  const auto lease_count = decode_number(totals.substr(0, kNumberBytes));
-  const auto lease_sum =
-      decode_number(std::string_view(totals).substr(std::min(kNumberBytes, totals.size())));
-  if (!lease_count || !lease_sum) return database.corruption("the record of leases is damaged");
+  const auto history = read_two_numbers(database, kHistoryTotalsKey);
+  if (!history) return history.error();
   const auto raised = database.get(kAlarmsKey, nullptr);
   if (!raised) return raised.error();
   auto alarms = decode_alarms(raised->value_or(""));
@@ -112,13 +120,14 @@ Result<View::Position> read_position(Database& database, std::uint32_t newest_le
                         .revision = static_cast<std::int64_t>(*revision),
                         .compacted = static_cast<std::int64_t>(*compacted),
                         .deletions = *std::move(deletions),
-                        .lease_count = static_cast<std::int64_t>(*lease_count),
-                        .lease_sum = *lease_sum,
+                        .lease_count = static_cast<std::int64_t>(leases->first),
+                        .lease_sum = leases->second,
                         .alarms = *std::move(alarms),
                         .format = *format,
                         .feature_level = *feature_level,
                         .policy = *std::move(policy),
-                        .history_bytes = *history_bytes};
+                        .history_bytes = history->first,
+                        .newest_history_file = static_cast<std::uint32_t>(history->second)};
 }
 
 }  // namespace
@@ -223,6 +232,8 @@ Result<void> Store::make_current(const std::string& name) {
 Result<void> Store::use(std::shared_ptr<Database> database, const View::Position& position) {
   auto key_counts = KeyCounts::load(*database, position.revision, options_.step_bytes);
   if (!key_counts) return std::move(key_counts).error();
+  // That file may be missing, and the files must follow each other as their blocks do.
+  database->history_files().continue_after(position.newest_history_file);
   auto compactor = std::make_shared<Compactor>(
       database,
       Compactor::Options{
@@ -422,7 +433,10 @@ Store::Sizes Store::sizes() const {
   for (const std::string& name : *names) {
     if (const auto bytes = disk_.file_size(directory + "/" + name)) sizes.file_bytes += *bytes;
   }
-  sizes.in_use_bytes = std::min(sizes.in_use_bytes, sizes.file_bytes);
+  // The history files may be smaller than what they count for the quota.
+  sizes.in_use_bytes =
+      std::min(sizes.in_use_bytes, sizes.file_bytes + now->position().history_bytes);
+  sizes.file_bytes = std::max(sizes.file_bytes, sizes.in_use_bytes);
   return sizes;
 }
 

@@ -227,7 +227,7 @@ Result<void> ValueCollector::check_disk_space(const std::vector<KeyValue>& step,
                                               const Pass& pass) const {
   const auto is_inline = [](const KeyValue& each) { return !each.ref.is_set(); };
   const bool converts = !pass.allows_files || std::any_of(step.begin(), step.end(), is_inline);
-  return converts ? values_.check_space_for_conversion() : values_.check_space(1);
+  return values_.check_space(converts ? kFreeFilesForConversion : 1);
 }
 
 bool ValueCollector::may_convert() const {

@@ -34,6 +34,7 @@ class View {
     FeatureLevel feature_level = {};
     auth::PolicyPtr policy = auth::initial_policy();  ///< users and roles; never null
     std::uint64_t history_bytes = 0;                  ///< the sum of BlockPlace::counted_bytes
+    std::uint32_t newest_history_file = 0;            ///< that has a block
 
     [[nodiscard]] bool has_history_files() const { return history_bytes > 0; }
     /// kvstore 0.2.0 cannot read value files. Below this level a member may go back to it.

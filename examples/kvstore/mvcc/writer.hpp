@@ -176,7 +176,8 @@ class Writer {
   [[nodiscard]] bool fits_into_block(const KeyValueView& version) const;
   void record_put(const KeyValue& next, const KeyValue* previous);
   void store_block();
-  void store_history_bytes();
+  void store_history_totals();
+  void leave_present(const KeyValue& previous);
   void supersede(const KeyValue& previous);
   void record_change(const struct Change& change);
   void set_pending(const std::string& key, std::optional<KeyValue> version, const Tally& change);
@@ -200,7 +201,7 @@ class Writer {
   std::size_t replaced_bytes_ = 0;
   std::size_t superseded_bytes_ = 0;
   bool uses_value_files_ = position_.format >= kFormatWithValueFiles;
-  std::uint64_t stored_history_bytes_ = position_.history_bytes;
+  bool has_changed_blocks_ = false;
   BlockBuilder block_;
   bool has_wasted_values_ = false;
   std::int64_t separated_bytes_ = 0;  // in this revision

@@ -82,7 +82,7 @@ class Source final : public raftkit::SnapshotSource {
   }
 
   Result<void> encode_record(std::string_view key, std::string_view stored) {
-    if (key == mvcc::kHistoryBytesKey) return {};
+    if (key == mvcc::kHistoryTotalsKey) return {};
     if (key[0] == mvcc::kBlockTable) {
       const auto records = view_->expand_block(key, stored);
       if (!records) return records.error();

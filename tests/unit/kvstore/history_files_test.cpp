@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <random>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <catch2/catch.hpp>
@@ -133,23 +134,67 @@ TEST_CASE("A defragmentation frees the compacted part of a history file", "[kvst
   CHECK(value_at(machine, "k", 99) == small_value(99));
 }
 
-TEST_CASE("The quota counts a version once, although a history file repeats it",
+TEST_CASE("The quota counts about the same for a history in files and in the tables",
           "[kvstore][history]") {
-  constexpr int count = 200;
-  Machine machine = machine_with_value_files();
-  for (int i = 0; i < count; ++i)
-    overwrite(machine, std::to_string(i), 1);
-  const std::uint64_t of_creations = machine.view()->position().history_bytes;
-  CHECK(of_creations < count * kValueBytes / 10);
+  const auto [keys, rounds] =
+      GENERATE(std::pair(4000, 1), std::pair(2000, 10), std::pair(20, 1000));
+  const int kind = GENERATE(0, 1, 2);
+  CAPTURE(keys, rounds, kind);
+  const auto value_of = [&](int key, int round) {
+    const std::string text = R"({"name":"service-)" + std::to_string(key) +
+                             R"(","port":8080,"beat":)" + std::to_string(round) + "}";
+    return kind == 0 ? std::string("up") : kind == 1 ? text : small_value(key + round * keys);
+  };
+  Machine sender;
+  allow_value_files(sender);
+  for (int round = 0; round < rounds; ++round) {
+    std::vector<Command> batch;
+    for (int key = 0; key < keys; ++key)
+      batch.push_back(command_of(put_of("/services/" + std::to_string(key), value_of(key, round))));
+    sender.apply(batch);
+  }
+  Machine receiver;
+  must(receiver.restore(sender.capture(), sender.applied()));
+  must(defragment_now(sender));
+  must(defragment_now(receiver));
 
-  for (int i = 0; i < count; ++i)
-    overwrite(machine, std::to_string(i), 1);
+  const auto ratio = static_cast<double>((*sender).sizes().in_use_bytes) /
+                     static_cast<double>((*receiver).sizes().in_use_bytes);
+  CHECK(ratio > 0.8);
+  CHECK(ratio < 1.3);
+}
+
+TEST_CASE("A compaction frees LevelDB's overwritten records, although it removes none",
+          "[kvstore][history]") {
+  constexpr int keys = 500;
+  Machine machine;
+  machine.set_write_buffer_bytes(std::size_t{8} << 20);
   machine.reopen();
+  allow_value_files(machine);
+  for (int round = 0; round < 4; ++round) {
+    for (int key = 0; key < keys; ++key)
+      overwrite(machine, std::to_string(key), 1);
+    machine.drain();
+  }
 
-  const std::uint64_t of_overwrites = machine.view()->position().history_bytes - of_creations;
-  CHECK(of_overwrites > count * kValueBytes);
-  CHECK(of_overwrites < count * kValueBytes * 11 / 10);
-  CHECK((*machine).sizes().in_use_bytes > machine.view()->position().history_bytes);
+  compact_all(machine);
+
+  CHECK((*machine).sizes().in_use_bytes < 2 * keys * kValueBytes);
+}
+
+TEST_CASE("After the loss of all history files, a compaction spares the new ones",
+          "[kvstore][history]") {
+  Machine machine = machine_with_value_files();
+  overwrite(machine, "k", 60);
+  for (const std::string& path : history_files_of(machine))
+    must(machine.disk().remove_file(path));
+  machine.reopen();
+  overwrite(machine, "new", 5);
+
+  must(machine.compact(55));
+  wait_until_idle(machine);
+
+  CHECK(value_at(machine, "new", 63) == small_value(63));
 }
 
 TEST_CASE("The puts of a revision beyond a full block go to the tables", "[kvstore][history]") {
@@ -204,7 +249,7 @@ TEST_CASE("Without history files, a store returns to a format that 0.5.0 reads",
 
   CHECK(history_files_of(machine).empty());
   CHECK(machine.view()->position().format <= mvcc::kFormatWithValueFiles);
-  CHECK_FALSE(machine.view()->database().get(mvcc::kHistoryBytesKey, nullptr).value());
+  CHECK_FALSE(machine.view()->database().get(mvcc::kHistoryTotalsKey, nullptr).value());
   CHECK(stored_records(machine, mvcc::kBlockTable) == 0);
   CHECK(stored_records(machine, mvcc::kHistoryTable) == 281);
   CHECK(hash_of(machine) == hash);

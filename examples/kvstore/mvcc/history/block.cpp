@@ -12,6 +12,10 @@ namespace {
 constexpr std::size_t kFullBlockBytes = std::size_t{64} << 10;
 constexpr std::size_t kMaxBlockBytes = 2 * kFullBlockBytes;
 
+// What a record takes in a compressed table besides the key and the value.
+constexpr std::size_t kChangeRecordBytes = 10;
+constexpr std::size_t kVersionRecordBytes = 20;
+
 constexpr unsigned kVarintBits = 7;
 constexpr std::uint64_t kVarintGoesOn = 1U << kVarintBits;
 
@@ -88,8 +92,15 @@ void BlockBuilder::add(const RecordedPut& put) {
   if (put.replaced) {
     append_varint(plain_, put.replaced->info.lease);
     append_sized(plain_, put.replaced->value);
+    current_.text_bytes += put.now.key.size() + put.replaced->value.size();
+    current_.record_bytes += kVersionRecordBytes;
   }
-  current_ = {plain_.size(), current_.new_value_bytes + put.now.value.size(), put.revision()};
+  if (!put.is_in_tables()) {
+    current_.text_bytes += put.now.key.size();
+    current_.record_bytes += kChangeRecordBytes;
+  }
+  current_.bytes = plain_.size();
+  current_.revision = put.revision();
 }
 
 void BlockBuilder::rollback() {
@@ -103,10 +114,11 @@ BlockBuilder::Built BlockBuilder::build() {
   snappy::Compress(plain_.data(), taken.bytes, &built.bytes);
   built.last_revision = taken.revision;
   built.counted_bytes =
-      1 + built.bytes.size() * (taken.bytes - taken.new_value_bytes) / taken.bytes;
+      1 + taken.record_bytes + taken.text_bytes * built.bytes.size() / taken.bytes;
   plain_.erase(0, taken.bytes);
   current_.bytes -= taken.bytes;
-  current_.new_value_bytes -= taken.new_value_bytes;
+  current_.text_bytes -= taken.text_bytes;
+  current_.record_bytes -= taken.record_bytes;
   return built;
 }
 

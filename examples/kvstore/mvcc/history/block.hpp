@@ -36,8 +36,8 @@ class BlockBuilder {
   struct Built {
     std::string bytes;
     std::int64_t last_revision = 0;
-    /// The share of `bytes` without the new values, of which the store has another copy. At
-    /// least 1.
+    /// An estimate of what the tables would need for these puts, and at least 1. The
+    /// quota counts this, because a member that gets a snapshot has the same history in its tables.
     std::uint64_t counted_bytes = 0;
   };
 
@@ -57,7 +57,8 @@ class BlockBuilder {
  private:
   struct Mark {
     std::size_t bytes = 0;
-    std::size_t new_value_bytes = 0;
+    std::size_t text_bytes = 0;    // of the keys and values that the tables would have
+    std::size_t record_bytes = 0;  // of the rest of those records
     std::int64_t revision = 0;
   };
 

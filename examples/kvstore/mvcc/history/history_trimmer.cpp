@@ -26,30 +26,35 @@ HistoryTrimmer::HistoryTrimmer(Database& database,
       hooks_(std::move(hooks)),
       is_stopping_(is_stopping) {}
 
-Result<void> HistoryTrimmer::remove_compacted() {
+Result<bool> HistoryTrimmer::remove_compacted() {
   // Watchers may begin at the compacted revision, so its block stays.
   const auto is_compacted = [](const Writer& writer, const BlockPlace& block) {
     return block.last_revision < writer.compacted();
   };
+  const std::int64_t first_before = first_revision_;
   Result<bool> has_more = true;
   while (has_more && *has_more)
-    has_more = step(is_compacted);
-  return has_more ? delete_unused_files() : has_more.error();
+    has_more = step(is_compacted, 0);
+  if (!has_more) return has_more;
+  if (auto deleted = delete_unused_files(); !deleted) return deleted.error();
+  return first_revision_ != first_before;
 }
 
 Result<void> HistoryTrimmer::maybe_convert() {
   return move_into_tables(
-      [](const Writer& writer, const BlockPlace&) { return !writer.keeps_history_files(); });
+      [](const Writer& writer, const BlockPlace&) { return !writer.keeps_history_files(); },
+      kFreeFilesForConversion);
 }
 
 Result<void> HistoryTrimmer::defragment() {
   const auto front = read_front();
   if (!front) return front.error();
   if (front->empty() || front->front().ref.offset == 0) return {};
-  const auto moved =
-      move_into_tables([file = front->front().ref.file](const Writer&, const BlockPlace& block) {
+  const auto moved = move_into_tables(
+      [file = front->front().ref.file](const Writer&, const BlockPlace& block) {
         return block.ref.file == file;
-      });
+      },
+      2);  // LevelDB's log and a table
   return moved || moved.error() == Errc::out_of_space ? Result<void>() : moved;
 }
 
@@ -68,7 +73,7 @@ Result<std::vector<BlockPlace>> HistoryTrimmer::read_front() const {
   return blocks;
 }
 
-Result<bool> HistoryTrimmer::step(const MustGo& must_go) {
+Result<bool> HistoryTrimmer::step(const MustGo& must_go, std::uint64_t free_files) {
   if (is_stopping_) return Errc::stopped;
   const auto front = read_front();
   if (!front) return front.error();
@@ -78,7 +83,7 @@ Result<bool> HistoryTrimmer::step(const MustGo& must_go) {
     for (const BlockPlace& block : *front) {
       if (!must_go(writer, block) || writer.held_bytes() >= writer.step_bytes()) break;
       const bool is_copied = block.last_revision >= writer.compacted();
-      if (auto fits = is_copied ? files_.check_space_for_conversion() : Result<void>(); !fits)
+      if (auto fits = is_copied ? files_.check_space(free_files) : Result<void>(); !fits)
         return fits;
       if (auto removed = writer.remove_block(block); !removed) return removed;
       first_revision = block.last_revision + 1;
@@ -89,9 +94,9 @@ Result<bool> HistoryTrimmer::step(const MustGo& must_go) {
   return std::exchange(first_revision_, first_revision) != first_revision;
 }
 
-Result<void> HistoryTrimmer::move_into_tables(const MustGo& must_go) {
+Result<void> HistoryTrimmer::move_into_tables(const MustGo& must_go, std::uint64_t free_files) {
   for (;;) {
-    const auto has_more = step(must_go);
+    const auto has_more = step(must_go, free_files);
     if (!has_more) return has_more.error();
     if (!*has_more) return {};
     // A large conversion needs the disk space of the files that it has emptied.

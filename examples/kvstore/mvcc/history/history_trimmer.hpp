@@ -25,8 +25,9 @@ class HistoryTrimmer {
                  ValueCollector::Hooks hooks,
                  const std::atomic<bool>& is_stopping);
 
-  /// Removes the blocks that are compacted. It does not read them, so they may be damaged.
-  [[nodiscard]] raftkit::Result<void> remove_compacted();
+  /// Removes the blocks that are compacted. It does not read them, so they may be damaged. Returns
+  /// whether there were any.
+  [[nodiscard]] raftkit::Result<bool> remove_compacted();
   /// Moves all blocks into the tables if the store must not keep history files.
   [[nodiscard]] raftkit::Result<void> maybe_convert();
   /// Moves the rest of a file that is partly compacted into the tables, if the disk has the space.
@@ -37,9 +38,11 @@ class HistoryTrimmer {
 
   /// The oldest blocks, as many as one step removes.
   [[nodiscard]] raftkit::Result<std::vector<BlockPlace>> read_front() const;
-  /// Removes blocks up to the first one that may stay. Returns whether there may be more.
-  [[nodiscard]] raftkit::Result<bool> step(const MustGo& must_go);
-  [[nodiscard]] raftkit::Result<void> move_into_tables(const MustGo& must_go);
+  /// Removes blocks up to the first one that may stay. Returns whether there may be more. A block
+  /// that is not compacted needs disk space for `free_files`.
+  [[nodiscard]] raftkit::Result<bool> step(const MustGo& must_go, std::uint64_t free_files);
+  [[nodiscard]] raftkit::Result<void> move_into_tables(const MustGo& must_go,
+                                                       std::uint64_t free_files);
   [[nodiscard]] raftkit::Result<void> delete_unused_files();
 
   Database& database_;

@@ -31,10 +31,7 @@ void Writer::record_put(const KeyValue& next, const KeyValue* previous) {
   if (is_recorded) block_.add(put);
   if (is_recorded && !put.is_in_tables()) {
     ++sub_;
-    if (previous == nullptr) return;
-    // LevelDB's own merges drop most of the overwritten records, so they count only in part.
-    superseded_bytes_ += previous->key.size() + previous->value.size() / 4;
-    detach(previous->view(), revision_);
+    if (previous != nullptr) leave_present(*previous);
     return;
   }
   if (previous != nullptr) supersede(*previous);
@@ -52,6 +49,8 @@ void Writer::store_block() {
   batch_.Put(block_key(block.last_revision),
              encode(BlockPlace{block.last_revision, *ref, block.counted_bytes}));
   position_.history_bytes += block.counted_bytes;
+  position_.newest_history_file = ref->file;
+  has_changed_blocks_ = true;
 }
 
 Result<void> Writer::remove_block(const BlockPlace& place) {
@@ -64,17 +63,19 @@ Result<void> Writer::remove_block(const BlockPlace& place) {
   }
   batch_.Delete(block_key(place.last_revision));
   position_.history_bytes -= place.counted_bytes;
+  has_changed_blocks_ = true;
   return {};
 }
 
 /// An older release must not find the record, because it would copy it into its snapshots.
-void Writer::store_history_bytes() {
-  if (std::exchange(stored_history_bytes_, position_.history_bytes) == position_.history_bytes)
-    return;
+void Writer::store_history_totals() {
+  if (!std::exchange(has_changed_blocks_, false)) return;
   if (position_.has_history_files()) {
-    batch_.Put(slice(kHistoryBytesKey), encode_number(position_.history_bytes));
+    batch_.Put(
+        slice(kHistoryTotalsKey),
+        encode_number(position_.history_bytes) + encode_number(position_.newest_history_file));
   } else {
-    batch_.Delete(slice(kHistoryBytesKey));
+    batch_.Delete(slice(kHistoryTotalsKey));
   }
 }
 

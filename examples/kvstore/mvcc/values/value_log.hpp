@@ -1,6 +1,7 @@
 // The append-only files that hold a store's large values, or the blocks of its history.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cstddef>
@@ -35,6 +36,10 @@ struct ValueOptions {
   std::shared_ptr<raftkit::LogSink> log = raftkit::null_log_sink();
 };
 
+/// The free disk space that a change of the store's format needs, in files. It may free no space,
+/// so it stops before the Raft log has to refuse writes.
+inline constexpr std::uint64_t kFreeFilesForConversion = 16;
+
 /// Appends values to files, and never changes what it has written. It does not know which values
 /// are in use; only the records in LevelDB say that. docs/decisions/0017-value-files.md gives the
 /// design.
@@ -65,6 +70,8 @@ class ValueLog {
   ValueLog& operator=(ValueLog&&) = delete;
   ~ValueLog() { delete_retired(); }
 
+  /// New files get higher numbers than `number`.
+  void continue_after(std::uint32_t number) { last_number_ = std::max(last_number_, number); }
   /// The value can be read after flush(), and is durable after the next sync() that follows.
   /// Errors: io_error · out_of_space · corrupt_data: the directory is missing. After an error,
   /// every later append() and flush() fails, too.
@@ -92,9 +99,6 @@ class ValueLog {
   }
   /// Fails with out_of_space unless the disk has room for `count` more files. Threads: any.
   [[nodiscard]] raftkit::Result<void> check_space(std::uint64_t count) const;
-  /// A change of the format may free no space, so it stops before the Raft log has to refuse
-  /// writes.
-  [[nodiscard]] raftkit::Result<void> check_space_for_conversion() const { return check_space(16); }
   [[nodiscard]] const ValueOptions& options() const { return options_; }
 
   /// Garbage is the bytes of values that no record refers to any more. The count decides only when
