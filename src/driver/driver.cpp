@@ -165,7 +165,7 @@ void Driver::tick() {
   // Without room for entries it would be of no use as a leader.
   const bool may_campaign = !is_voting && !is_log_full() && !repairs_.lacks_entries() &&
                             !probation_.is_waiting() && !promise_.is_inherited(ports_);
-  const bool is_stretched = state.leader && now_ % reports_.stretch() != 0;
+  const bool is_stretched = state.leader && now_ % reports_.timeout_factor() != 0;
   if (state.role == Role::leader || (may_campaign && !is_stretched)) node_.tick();
   retention_.tick();
   handover_.tick({.now = now_,
@@ -544,7 +544,7 @@ void Driver::write(PersistBatch&& batch, std::optional<SnapshotMeta> restore) {
 
 void Driver::on_committed(NodeId leader, StoreId store, EntryId entry) {
   if (life_.is_over() || soft_state().leader != leader || term() != entry.term) return;
-  if (reports_.is_estranged(leader) || (store != StoreId{0} && is_another(leader, store))) return;
+  if (reports_.is_ignored(leader) || (store != StoreId{0} && is_another(leader, store))) return;
   heard_commit_ = std::max(heard_commit_, entry.index);
   noticed_commit_ = entry;
   node_.report_committed(entry);

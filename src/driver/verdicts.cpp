@@ -46,10 +46,9 @@ void Driver::on_other_directory(const PeerReport& report) {
   const bool is_registered = self != nullptr && self->store == options_.self.store;
   if (peer != nullptr ? is_registered && peer->store != StoreId{0}
                       : membership()->members.size() > 1) {
-    return reports_.estrange(
-        report.peer,
-        "the cluster was founded twice, e.g. before its volumes were mounted: " +
-            report.error.message());
+    return reports_.ignore(report.peer,
+                           "the cluster was founded twice, e.g. before its volumes were mounted: " +
+                               report.error.message());
   }
   stop_with_verdict(
       {Errc::store_mismatch,

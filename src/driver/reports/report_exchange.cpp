@@ -47,7 +47,7 @@ ReportExchange::Peer& ReportExchange::peer_of(NodeId id) {
   };
   if (std::cmp_greater_equal(std::ranges::count_if(peers_, is_stranger), most_strangers))
     peers_.erase(std::ranges::find_if(peers_, is_stranger));
-  return peers_.emplace_back(Peer{.id = id, .wish_since = last_stamp_ + 1});
+  return peers_.emplace_back(Peer{.id = id, .awaited_since = last_stamp_ + 1});
 }
 
 std::uint64_t ReportExchange::clock_microseconds() const {
@@ -56,19 +56,19 @@ std::uint64_t ReportExchange::clock_microseconds() const {
 
 // --- when a report is due
 
-void ReportExchange::wish_for(Peer& peer, Wish wish) const {
-  if (wish == Wish::echo && peer.wish != Wish::none) return;
-  peer.wish = wish;
-  peer.wish_since = last_stamp_ + 1;
+void ReportExchange::await(Peer& peer, Awaited awaited) const {
+  if (awaited == Awaited::echo && peer.awaited != Awaited::none) return;
+  peer.awaited = awaited;
+  peer.awaited_since = last_stamp_ + 1;
 }
 
 void ReportExchange::ask(NodeId peer) {
-  wish_for(peer_of(peer), Wish::echo);
+  await(peer_of(peer), Awaited::echo);
 }
 
 void ReportExchange::renew() {
   for (Peer& peer : peers_)
-    wish_for(peer, Wish::confirmation);
+    await(peer, Awaited::confirmation);
 }
 
 void ReportExchange::on_members_changed() {
@@ -83,7 +83,7 @@ void ReportExchange::on_members_changed() {
 void ReportExchange::on_connection(NodeId id) {
   const auto peer = std::ranges::find(peers_, id, &Peer::id);
   if (peer == peers_.end()) return;
-  wish_for(*peer, Wish::confirmation);
+  await(*peer, Awaited::confirmation);
   if (!state_.is_connected(id)) peer->committed.reset();
   peer->round_trip_microseconds = kUnmeasured;
   peer->silent_ticks = 0;
@@ -97,7 +97,7 @@ void ReportExchange::tick() {
   const auto leader = state_.soft_state().leader;
   // The next leader may run a release that sends no reports.
   if (!leader || leader_term_ < state_.term()) own_snapshot_ = {};
-  if (leader_term_ < state_.term()) stretch_ = 1;
+  if (leader_term_ < state_.term()) timeout_factor_ = 1;
   const MemberHealth health = health_of(state_.options().self.id);
   if (health.condition != told_.condition) renew();
   const bool has_news =
@@ -133,7 +133,7 @@ bool ReportExchange::is_unchecked(const Peer& peer) const {
 void ReportExchange::forget(Peer& peer) {
   peer.known.reset();
   peer.silent_ticks = 0;
-  peer.is_estranged = false;
+  peer.is_ignored = false;
   review_settings();
 }
 
@@ -144,8 +144,8 @@ void ReportExchange::tick_leader() {
   for (Peer& peer : peers_) {
     const SnapshotNews news{sends_.is_running(peer.id) || prepares_snapshot,
                             sends_.lasting_error(peer.id)};
-    if (std::exchange(peer.snapshot, news) != news) wish_for(peer, Wish::confirmation);
-    if (measures) wish_for(peer, Wish::echo);
+    if (std::exchange(peer.snapshot, news) != news) await(peer, Awaited::confirmation);
+    if (measures) await(peer, Awaited::echo);
     if (peer.known) outdate(*peer.known, state_);
     if (peer.round_trip_microseconds != kUnmeasured && state_.membership()->is_voter(peer.id))
       longest = std::max(longest.value_or(0), peer.round_trip_microseconds);
@@ -199,7 +199,7 @@ Bytes ReportExchange::compose(Peer& peer, MessageClass carrier) {
   MemberReport report = describe_self();
   // Otherwise the next tick could miss a condition that has come and gone.
   if (std::exchange(told_.condition, report.health.condition) != report.health.condition) renew();
-  report.wants_echo = peer.wish != Wish::none;
+  report.wants_echo = peer.awaited != Awaited::none;
   report.founding_digest = state_.membership()->founding_digest;
   report.members = checks_.members();
   report.has_leader = state_.soft_state().leader.has_value();
@@ -210,7 +210,7 @@ Bytes ReportExchange::compose(Peer& peer, MessageClass carrier) {
         !state_.is_witness() && state_.membership()->is_voter(state_.options().self.id);
     if (may_lead && !report.has_leader) report.last = state_.last_entry();
   }
-  if (peer.wish == Wish::confirmation) report.history = checks_.history();
+  if (peer.awaited == Awaited::confirmation) report.history = checks_.history();
   if (state_.leads()) {
     report.leads = true;
     report.is_blocked = knows_blocked_leader();
@@ -231,10 +231,10 @@ Bytes ReportExchange::compose(Peer& peer, MessageClass carrier) {
 void ReportExchange::attach(std::span<Envelope> envelopes) {
   for (Envelope& envelope : envelopes) {
     Peer& peer = peer_of(envelope.to);
-    if (peer.wish == Wish::none && peer.owed_echo == 0 && !peer.is_update_due) continue;
+    if (peer.awaited == Awaited::none && peer.owed_echo == 0 && !peer.is_update_due) continue;
     if (is_unchecked(peer) && !std::exchange(peer.is_update_due, false)) continue;
     const MessageClass carrier = message_class(envelope.message);
-    if (carrier == MessageClass::control || peer.wish == Wish::confirmation)
+    if (carrier == MessageClass::control || peer.awaited == Awaited::confirmation)
       envelope.report = compose(peer, carrier);
   }
 }
@@ -269,13 +269,13 @@ bool ReportExchange::judge(const Envelope& envelope) {
   if (envelope.report.empty()) {
     peer.is_heard_without_report = true;
     const bool is_older_release = peer.newest_stamp == 0;
-    if (peer.is_estranged && is_older_release && peer.disproved_in != state_.term()) forget(peer);
-    return !peer.is_estranged;
+    if (peer.is_ignored && is_older_release && peer.disproved_in != state_.term()) forget(peer);
+    return !peer.is_ignored;
   }
   const auto report = decode_report(envelope.report);
   if (!report) return false;
   // The difference wraps for a newer report. The stamps of another process are far away.
-  if (peer.newest_stamp - report->stamp < longest_overtaking) return !peer.is_estranged;
+  if (peer.newest_stamp - report->stamp < longest_overtaking) return !peer.is_ignored;
   peer.newest_stamp = report->stamp;
   peer.forget_at = 0;
   if (report->health.condition == Condition::failed) {
@@ -289,15 +289,15 @@ bool ReportExchange::judge(const Envelope& envelope) {
     on_difference(peer, envelope, *report, *difference);
     return false;
   }
-  if (report->history && peer.disproved_in != state_.term()) peer.is_estranged = false;
-  return !peer.is_estranged && on_agreement(peer, envelope, *report);
+  if (report->history && peer.disproved_in != state_.term()) peer.is_ignored = false;
+  return !peer.is_ignored && on_agreement(peer, envelope, *report);
 }
 
 void ReportExchange::on_difference(Peer& peer,
                                    const Envelope& envelope,
                                    const MemberReport& report,
                                    const std::string& difference) {
-  estrange(peer.id, difference);
+  ignore(peer.id, difference);
   peer.is_rival = checks_.is_rival(report);
   // The two leaders may not be members of each other's groups, and then never meet.
   if (std::holds_alternative<HeartbeatRequest>(envelope.message)) send(peer.id, bare_report());
@@ -316,24 +316,24 @@ bool ReportExchange::on_agreement(Peer& peer,
   if (take_echo(peer, envelope, report.echo) && peer.committed)
     probation_.on_accepted(peer.id, report, *peer.committed);
   // It needs this member's history, even if a replica has restarted on the same connection.
-  if (report.has_verdict) wish_for(peer, Wish::confirmation);
+  if (report.has_verdict) await(peer, Awaited::confirmation);
   remember(peer, report);
   return true;
 }
 
 void ReportExchange::on_proof_of_loss(NodeId peer, const std::string& proof) {
   peer_of(peer).disproved_in = state_.term();
-  estrange(peer, proof);
+  ignore(peer, proof);
 }
 
-void ReportExchange::estrange(NodeId id, const std::string& why) {
+void ReportExchange::ignore(NodeId id, const std::string& why) {
   Peer& peer = peer_of(id);
-  has_estranged_ = true;
-  wish_for(peer, Wish::confirmation);
+  has_ignored_ = true;
+  await(peer, Awaited::confirmation);
   peer.owed_echo = 0;
   peer.committed.reset();
   peer.is_rival = false;
-  if (std::exchange(peer.is_estranged, true) || state_.life().is_over()) return;
+  if (std::exchange(peer.is_ignored, true) || state_.life().is_over()) return;
   peer.known = Known{{{}, Condition::unsound, Errc::history_mismatch}};
   ports_.own().observe_health({HealthReport::Kind::peer_differs, why, id});
 }
@@ -341,9 +341,9 @@ void ReportExchange::estrange(NodeId id, const std::string& why) {
 /// A follower that is still in an earlier term may take another leader's entries after it has
 /// judged this leader's report. (X3)
 bool ReportExchange::take_echo(Peer& peer, const Envelope& envelope, std::uint64_t echo) {
-  if (echo < peer.wish_since || echo > last_stamp_) return false;
+  if (echo < peer.awaited_since || echo > last_stamp_) return false;
   if (state_.leads() && envelope.term != state_.term()) return false;
-  peer.wish = Wish::none;
+  peer.awaited = Awaited::none;
   // Only a follower answers at once.
   if (!state_.leads()) return true;
   const std::uint64_t waited = std::max(clock_microseconds(), echo) - echo;
@@ -384,9 +384,9 @@ void ReportExchange::follow_heartbeats(const MemberReport& report, NodeId leader
   const DriverOptions& options = state_.options();
   const std::uint64_t timeout =
       std::uint64_t{options.tick_milliseconds} * options.raft.election_timeout_ticks;
-  const std::uint64_t stretch =
+  const std::uint64_t factor =
       1 + beats_per_timeout * report.heartbeat_milliseconds / (timeout + 1);
-  if (std::exchange(stretch_, stretch) == stretch || stretch == 1) return;
+  if (std::exchange(timeout_factor_, factor) == factor || factor == 1) return;
   ports_.own().observe_health(
       {HealthReport::Kind::rare_heartbeats,
        "its heartbeat_interval is " + std::to_string(report.heartbeat_milliseconds) +
@@ -421,14 +421,14 @@ const ReportExchange::Known* ReportExchange::find(NodeId peer) const {
   return found == peers_.end() || !found->known ? nullptr : &*found->known;
 }
 
-bool ReportExchange::is_estranged(NodeId peer) const {
+bool ReportExchange::is_ignored(NodeId peer) const {
   const auto found = std::ranges::find(peers_, peer, &Peer::id);
-  return found != peers_.end() && found->is_estranged;
+  return found != peers_.end() && found->is_ignored;
 }
 
 bool ReportExchange::has_rival() const {
-  return has_estranged_ && std::ranges::any_of(peers_, [this](const Peer& peer) {
-           return peer.is_estranged && peer.is_rival && state_.is_connected(peer.id);
+  return has_ignored_ && std::ranges::any_of(peers_, [this](const Peer& peer) {
+           return peer.is_ignored && peer.is_rival && state_.is_connected(peer.id);
          });
 }
 
@@ -451,7 +451,7 @@ bool ReportExchange::owes_leader_a_report() const {
 
 bool ReportExchange::is_exchanging() const {
   return std::ranges::any_of(peers_, [this](const Peer& peer) {
-    return peer.known && (peer.wish == Wish::confirmation || peer.owed_echo != 0) &&
+    return peer.known && (peer.awaited == Awaited::confirmation || peer.owed_echo != 0) &&
            state_.is_connected(peer.id);
   });
 }

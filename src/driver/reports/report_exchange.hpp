@@ -67,12 +67,12 @@ class ReportExchange {
   void send(NodeId to, SideMessage message);
   /// Checks the report of `envelope`. Returns false if the message must be ignored.
   [[nodiscard]] bool admit(const Envelope& envelope) {
-    return (envelope.report.empty() && !has_estranged_ && !awaits_first_report_) || judge(envelope);
+    return (envelope.report.empty() && !has_ignored_ && !awaits_first_report_) || judge(envelope);
   }
   /// Ignores `peer` for the rest of the term (H2).
   void on_proof_of_loss(NodeId peer, const std::string& proof);
   /// Ignores the peer until a report shows that the two agree.
-  void estrange(NodeId id, const std::string& why);
+  void ignore(NodeId id, const std::string& why);
   /// The next message for `peer` asks for its report.
   void ask(NodeId peer);
   /// All peers need a new report.
@@ -87,10 +87,10 @@ class ReportExchange {
   /// Returns null if `peer` has not reported, as an older release never does.
   [[nodiscard]] const Known* find(NodeId peer) const;
   /// Returns whether the messages of `peer` are ignored (H2).
-  [[nodiscard]] bool is_estranged(NodeId peer) const;
+  [[nodiscard]] bool is_ignored(NodeId peer) const;
   [[nodiscard]] std::size_t differing_peers() const {
-    return has_estranged_
-               ? static_cast<std::size_t>(std::ranges::count(peers_, true, &Peer::is_estranged))
+    return has_ignored_
+               ? static_cast<std::size_t>(std::ranges::count(peers_, true, &Peer::is_ignored))
                : 0;
   }
   /// Returns whether a connected peer serves another history, and neither is provably outdated.
@@ -113,22 +113,22 @@ class ReportExchange {
   }
   /// Returns the longest lease that all voters allow (S1).
   [[nodiscard]] std::uint64_t shortest_lease() const { return shortest_lease_; }
-  /// Returns by which factor a follower must stretch its election timeout for its leader (S7).
-  [[nodiscard]] std::uint64_t stretch() const { return stretch_; }
+  /// Returns by which factor a follower must lengthen its election timeout for its leader (S7).
+  [[nodiscard]] std::uint64_t timeout_factor() const { return timeout_factor_; }
   /// Returns the longest round trip between the leader and a voter, as it was last known.
   [[nodiscard]] std::uint32_t round_trip_milliseconds() const {
     return round_trip_microseconds_ / 1'000;
   }
 
  private:
-  enum class Wish : std::uint8_t { none, echo, confirmation };
+  enum class Awaited : std::uint8_t { none, echo, confirmation };
   static constexpr std::uint32_t kUnmeasured = std::numeric_limits<std::uint32_t>::max();
 
   struct Peer {
     NodeId id;
     std::optional<Known> known = {};
-    std::uint64_t wish_since = 0;    // the first stamp whose echo meets the wish
-    std::uint64_t newest_stamp = 0;  // of its reports
+    std::uint64_t awaited_since = 0;  // the first stamp whose echo counts
+    std::uint64_t newest_stamp = 0;   // of its reports
     std::uint64_t owed_echo = 0;
     std::uint64_t forget_at = 0;  // in ticks, unless it reports on its new connection; 0: never
     std::uint32_t round_trip_microseconds = kUnmeasured;
@@ -137,16 +137,16 @@ class ReportExchange {
     std::optional<Term> disproved_in = {};
     std::optional<EntryId> committed = {};  // in this history, as told on this connection
     Index most_applied = {};                // by any of its processes
-    Wish wish = Wish::confirmation;
+    Awaited awaited = Awaited::confirmation;
     Condition told = Condition::works;  // in the last report for it
     bool is_update_due = false;
-    bool is_estranged = false;
+    bool is_ignored = false;
     bool is_rival = false;
     bool is_heard_without_report = false;  // since the last tick
   };
 
   [[nodiscard]] Peer& peer_of(NodeId id);
-  void wish_for(Peer& peer, Wish wish) const;
+  void await(Peer& peer, Awaited awaited) const;
   [[nodiscard]] std::uint64_t clock_microseconds() const;
   [[nodiscard]] MemberReport describe_self();
   [[nodiscard]] Bytes compose(Peer& peer, MessageClass carrier);
@@ -183,12 +183,12 @@ class ReportExchange {
   MemberHealth told_;
   std::uint64_t shortest_lease_ = kNoLimit;
   Term leader_term_;  // of the last report from a leader
-  std::uint64_t stretch_ = 1;
+  std::uint64_t timeout_factor_ = 1;
   std::uint32_t round_trip_microseconds_ = 0;
   SnapshotNews own_snapshot_;       // from this member's leader
   std::optional<Term> blocked_in_;  // the term of the latest leader that said so, if it still does
   bool is_replaceable_ = false;
-  bool has_estranged_ = false;
+  bool has_ignored_ = false;
   bool awaits_first_report_ = true;  // of any peer
 };
 

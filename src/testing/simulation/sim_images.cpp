@@ -387,7 +387,7 @@ void SimImages::check_proof(const SimReplica& leader, const Envelope& envelope) 
   if (!is_proof()) return;
   world_.marks.hit("images: proof of a loss without reports");
   leader.host().process().post(milliseconds(100), [&leader, member, is_proof] {
-    require(!is_proof() || leader.driver().reports().is_estranged(member),
+    require(!is_proof() || leader.driver().reports().is_ignored(member),
             "images: ",
             leader.id(),
             " still trusts ",

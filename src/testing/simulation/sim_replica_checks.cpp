@@ -344,7 +344,7 @@ void SimReplica::check_sleep(SimTime last_tick) {
   const bool is_asleep = state() == hub::Replica::State::asleep;
   const std::uint32_t limit =
       2 * driver().options().raft.election_timeout_ticks *
-          static_cast<std::uint32_t>(driver().reports().stretch()) +
+          static_cast<std::uint32_t>(driver().reports().timeout_factor()) +
       (world_.options.unequal ? 20 : 0);  // It may keep the promise of an earlier run.
   const bool is_leading = other.leads() && other.driver().term() == driver().term();
   // A faulty path may hold a notice back for any time.

@@ -219,7 +219,7 @@ void SimTraffic::on_peer(PeerReport report) {
                        replica->driver().membership()->contains(report.peer);
   // After a second founding, the refusal is mutual.
   const bool alerts =
-      is_told && world_.images != nullptr && replica->driver().reports().is_estranged(report.peer);
+      is_told && world_.images != nullptr && replica->driver().reports().is_ignored(report.peer);
   require(!is_told || alerts || !replica->driver().takes_requests(),
           "identity: ",
           host_.id(),

@@ -118,7 +118,7 @@ TEST_CASE("Only the present leader's news count, and they end with its term", "[
   SECTION("another member leads") {
     member.hear(3, HeartbeatRequest{}, Term{3});
     member.tick();
-    CHECK(member.reports().stretch() == 1);
+    CHECK(member.reports().timeout_factor() == 1);
   }
   SECTION("nobody leads") {
     report.heartbeat_milliseconds = 100;

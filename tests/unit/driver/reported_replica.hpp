@@ -90,7 +90,7 @@ struct ReportedReplica : LoneReplica {
            verdict->is_by(NodeId{accuser});
   }
   [[nodiscard]] bool ignores(std::uint64_t peer) const {
-    return node->reports().is_estranged(NodeId{peer});
+    return node->reports().is_ignored(NodeId{peer});
   }
 
   std::uint64_t stamps = 0;
