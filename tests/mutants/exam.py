@@ -63,7 +63,7 @@ UNIT = {
     "examples/kvstore/": ["kvstore", "kvstore_rpc", "kvstore_server"],
 }
 # Repairs and witnesses span layers. Their tests run first if the mutant's Expect line begins with one of these patterns.
-UNIT_OF_FEATURE = {"Repair": ["guards"], r"[SP]\d": ["witness"]}
+UNIT_OF_FEATURE = {"Repair": ["guards"], r"(SITE|P)\d": ["witness"]}
 ALL_UNIT = sorted({folder for folders in [*UNIT.values(), *UNIT_OF_FEATURE.values()] for folder in folders})
 PROGRAM_OF = {folder: f"unit_{program}"
               for program, folders in re.findall(r"^unit_program\((\w+) FOLDERS ([a-z_ ]+)", (ROOT / "tests/unit/CMakeLists.txt").read_text(),
@@ -339,9 +339,9 @@ def layouts_for(patch):
         return [["--unequal"], ["--unequal", "--owned"], ["--unequal", "--damage"], ["--unequal", "--groups"]]
     if expected.startswith("Repair"):
         return [["--damage"]]
-    if expected.startswith("S"):
+    if expected.startswith("SITE"):
         return [SITES]
-    return [HOSTS] if expected.startswith("H") else [SITES, HOSTS, ONE_CLUSTER]
+    return [HOSTS] if expected.startswith("HOST") else [SITES, HOSTS, ONE_CLUSTER]
 
 
 def patched_file(patch):
