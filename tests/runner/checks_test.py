@@ -39,13 +39,16 @@ class LongChecks(unittest.TestCase):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         files = {".gitignore": "/build/\n", ".ci/passed": "", "source": "", "tests/run.sh": RUN_SH, "tests/toolchains/run.sh": RUN_SH,
                  "src/cmake/debian_packages.sh": 'fail() { echo "$1"; exit 1; }; ensure_packages() { :; }; ensure_promtool() { :; }\n',
-                 "bin/kube-apiserver": "",
+                 "bin/kube-apiserver": "", "tests/Releases.cmake": "",
                  **{name: (ROOT / name).read_text() for name in (".ci/long", ".ci/common.sh", "tests/runner/resume.sh")}}
         for name, text in files.items():
             (self.root / name).parent.mkdir(parents=True, exist_ok=True)
             (self.root / name).write_text(text)
             (self.root / name).chmod(0o755)
-        subprocess.run("git init -q && git add . && git -c user.name=test -c user.email=test@example.com commit -qm first",
+        self.commit()
+
+    def commit(self) -> None:
+        subprocess.run("git init -q && git add . && git -c user.name=test -c user.email=test@example.com commit -qm step",
                        shell=True, cwd=self.root, env={"PATH": os.environ["PATH"]}, capture_output=True, check=True)
 
     def long(self, arguments: str, second: str = "true", **variables: str) -> tuple[int, list[str]]:
@@ -73,14 +76,28 @@ class LongChecks(unittest.TestCase):
         self.assertEqual(self.long("older", "false"), (1, ["first 13", "second 13"]))
         self.assertEqual(self.record(), {})
 
-    def test_the_release_is_recorded_when_all_its_parts_pass_on_a_commit(self) -> None:
+    def test_each_part_of_the_release_check_is_recorded_by_itself(self) -> None:
         self.assertEqual(self.long("release", '[[ $RAFTKIT_RESUME != */fresh ]]')[0], 1)
-        self.assertEqual(self.record(), {})
-        status, ran = self.long("release", "echo SKIPPED")
-        self.assertEqual((status, len(ran)), (0, 1))
-        self.assertEqual(self.record()["release"][2], "1")
+        self.assertEqual(list(self.record()), ["default", "upgrade", "clusters", "packages", "readme"])
+        first = self.record()["default"][0]
+        self.commit()
+        self.assertEqual(self.long("fresh", "echo SKIPPED")[0], 0)
+        self.assertEqual((self.record()["default"][0], self.record()["fresh"][2]), (first, "1"))
+        self.assertNotEqual(self.record()["fresh"][0], first)
         (self.root / "source").write_text("changed")
         self.assertEqual(self.long("release"), (1, []))
+
+    def test_a_part_is_due_until_it_has_passed_after_the_previous_release(self) -> None:
+        def is_due() -> bool:
+            status = subprocess.check_output([self.root / ".ci/long", "--status"], env={"PATH": os.environ["PATH"]}, text=True)
+            return ["older", "due"] in (line.split()[:2] for line in status.splitlines())
+
+        self.long("older")
+        (self.root / "tests/Releases.cmake").write_text(f"raftkit_release(1.0.0 {self.record()['older'][0]} kvstore)\n")
+        self.commit()
+        self.assertTrue(is_due())
+        self.long("older")
+        self.assertFalse(is_due())
 
     def test_next_takes_the_part_that_has_waited_longest(self) -> None:
         parts = subprocess.run([self.root / ".ci/long", "--parts"], capture_output=True, text=True, check=True).stdout.split()
