@@ -1,3 +1,2 @@
 add_executable(counter counter.cpp)
 target_link_libraries(counter PRIVATE raftkit::raftkit raftkit_warnings)
-raftkit_uses_asio(counter)

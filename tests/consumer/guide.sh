@@ -16,7 +16,8 @@ for file in CMakeLists.txt main.cpp three_nodes.cpp; do
   text=$(block "$file")
   echo "$text" >"$file"
 done
-block 'three_nodes target' >>CMakeLists.txt
+cp "${page%/*}/../examples/counter/counter.cpp" .
+for target in lines three_nodes; do block "$target target" >>CMakeLists.txt; done
 if [ $# -gt 2 ]; then
   block FetchContent | sed "s|GIT_REPOSITORY URL|GIT_REPOSITORY $3|; s|GIT_TAG COMMIT|GIT_TAG $4|" >fetch.txt
   sed -i -e '/^find_package(raftkit/{r fetch.txt' -e 'd}' CMakeLists.txt
@@ -33,5 +34,8 @@ if [ "$(grep -xE 'kept|hello' output)" != "$(printf 'kept\nhello')" ] || grep -i
   cat output ./*.log
   exit 1
 fi
+peer=http://127.0.0.1:$((port / 10 + 1))1
+echo 2 x 3 | timeout 60 build/counter --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" 2>counter.log |
+  diff <(printf '%s\n' 2 'that is no number' 5) -
 counted=$(timeout 60 build/three_nodes)
 diff <(echo 'node 3 has counted 1') - <<<"$counted"
