@@ -76,10 +76,11 @@ def larger_quota_leaves_the_alarm(cluster: Cluster) -> None:
     member = start(cluster, f"--quota-backend-bytes={4 * MIB}")
     member.must("kv/put", key=b"kept", value=b"yes")
     put_until(member, lambda: "NOSPACE" in member.post("maintenance/alarm")[1])
-    cluster.terminate(0)
     cluster.flags.append(f"--quota-backend-bytes={64 * MIB}")
-    cluster.start_member(0)
-    member.wait_for_log("run 'etcdctl alarm disarm'")
+    for number in members_of(cluster):  # A member with the old quota would raise the alarm again.
+        cluster.terminate(number)
+        cluster.start_member(number)
+        Member(cluster, number).wait_for_log("run 'etcdctl alarm disarm'")
     ctl(cluster, 0, "alarm", "disarm")
     member.soon("kv/put", key=b"again", value=b"yes")
 
