@@ -245,12 +245,13 @@ Result<void> Store::use(std::shared_ptr<Database> database, const View::Position
           .log = options_.log,
           .retry_after = options_.retry_after});
   auto view = std::make_shared<const View>(std::move(database), position);
-  const bool has_value_files =
-      position.format == kFormatWithValueFiles || !view->values().by_number.empty();
-  if (has_value_files) compactor->request_value_collection();
+  // The format does not say whether a store with history files refers to value files too.
+  const bool has_files = position.format >= kFormatWithValueFiles ||
+                         !view->values().by_number.empty() ||
+                         !view->history_files().by_number.empty();
+  if (has_files) compactor->request_value_collection();
   const bool has_work = position.compacted > 0 || !position.deletions.empty() ||
-                        !key_counts->is_complete() || has_value_files ||
-                        position.has_history_files() || !view->history_files().by_number.empty();
+                        !key_counts->is_complete() || has_files;
   {
     const auto write_lock = write_mutex_.lock_for_request();
     key_cache_.reset(position.revision);

@@ -197,6 +197,19 @@ TEST_CASE("After the loss of all history files, a compaction spares the new ones
   CHECK(value_at(machine, "new", 63) == small_value(63));
 }
 
+TEST_CASE("A start notices that a store with history files has lost all value files",
+          "[kvstore][history]") {
+  Machine machine = machine_with_value_files();
+  must(machine.put("large", large_value(1)));
+  overwrite(machine, "small", 1);
+  must(machine.disk().remove_file(value_files_of(machine).front()));
+
+  machine.reopen();
+  wait_until_idle(machine);
+
+  CHECK(machine.view()->database().damage().is_known());
+}
+
 TEST_CASE("The puts of a revision beyond a full block go to the tables", "[kvstore][history]") {
   constexpr int count = 300;
   Machine machine = machine_with_value_files();
