@@ -57,19 +57,11 @@ class ProgressWatch {
   /// Only a write that is acknowledged within an election timeout counts.
   void write(SimReplica& through) {
     const SimTime deadline = world_.now() + world_.settings.node.election_timeout;
-    through.propose(
-        world_.spare_command(through),
-        [&world = world_,
-         took = took_,
-         since = since_,
-         deadline,
-         refused_by = refused_by_,
-         leader = through.leads() ? through.id() : NodeId{}](error_code code,
-                                                             const ProposeResult&) {
-          if (!code && !*took && world.now() <= deadline) *took = world.now() - since;
-          if (leader != NodeId{} && (code == Errc::overloaded || code == Errc::proposal_dropped))
-            *refused_by = leader;
-        });
+    through.propose(world_.spare_command(through),
+                    [&world = world_, took = took_, since = since_, deadline](
+                        error_code code, const ProposeResult&) {
+                      if (!code && !*took && world.now() <= deadline) *took = world.now() - since;
+                    });
   }
 
   [[nodiscard]] bool is_healthy(const SimReplica& replica) const {
@@ -181,7 +173,7 @@ class ProgressWatch {
         !world_.settings.has_ample_memory() ||
         world_.settings.node.max_uncommitted_bytes < NodeOptions{}.max_uncommitted_bytes;
     const bool is_full = faults.crawling_disk + faults.slow_disk > 0 && has_little_memory &&
-                         *refused_by_ == leader.id();
+                         leader.refused_forward_at > began_;
     return world_.marks.excuses(awaits_site, "excuse: a change waits for the other site") ||
            world_.marks.excuses(blocks_unseen, "excuse: a blocked leader in a joint phase") ||
            world_.marks.excuses(is_full, "excuse: a slow leader at its memory limit");
@@ -216,11 +208,11 @@ class ProgressWatch {
 
   SimWorld& world_;
   SimGroup& group_;
-  SimTime since_ = world_.now();
+  const SimTime began_ = world_.now();
+  SimTime since_ = began_;
   Index chosen_ = group_.checks.oracle().last_chosen();
   // An answer may come when this object is gone.
   std::shared_ptr<std::optional<SimTime>> took_ = std::make_shared<std::optional<SimTime>>();
-  std::shared_ptr<NodeId> refused_by_ = std::make_shared<NodeId>();  // a leader without room
 };
 
 }  // namespace

@@ -146,6 +146,7 @@ class SimReplica final : public runtime::GroupTracer {
 
   Faults faults;
   Index last_too_large;  ///< of the entries that it cannot receive, and its leader could not know
+  SimTime refused_forward_at{};  ///< when it has last refused a follower's proposals
 
  private:
   // sim_replica_checks.cpp: runtime::GroupTracer

@@ -55,8 +55,10 @@ void SimTraffic::sends(Envelope& envelope) {
             " votes or sends another message");
     group.checks.sent(envelope.from, envelope);
     check_batch(envelope, world_.settings.node.max_append_bytes);
-    const SimReplica* replica = host_.find(group.id);
+    SimReplica* replica = host_.find(group.id);
     if (replica == nullptr) return;
+    const auto* response = std::get_if<ProposeResponse>(&envelope.message);
+    if (response != nullptr && !response->first) replica->refused_forward_at = world_.now();
     group.marks.sent(envelope, replica->driver());
     // The driver may have learned of a witness since it composed the message, which then waited in
     // Outgoing.
