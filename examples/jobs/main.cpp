@@ -31,7 +31,7 @@ using raftkit::SessionStatus;
 using Request = http::request<http::string_body>;
 using Response = http::response<http::string_body>;
 
-struct Service {
+struct Server {
   raftkit::Node& node;
   const Queue& queue;
   const raftkit::ClusterClock& clock;
@@ -51,7 +51,7 @@ std::uint64_t number(boost::beast::string_view text,
   return value;
 }
 
-awaitable<Response> propose(Service& service, const raftkit::Result<Bytes> command) {
+awaitable<Response> propose(Server& service, const raftkit::Result<Bytes> command) {
   if (!command) co_return reply(status::bad_request, command.error().message());
   const auto done = co_await service.node.async_propose(*command, use_awaitable);
   const auto answer = raftkit::decode_session_answer(done.result).value();
@@ -70,7 +70,7 @@ awaitable<Response> propose(Service& service, const raftkit::Result<Bytes> comma
   co_return response;
 }
 
-awaitable<Response> handle(Service& service, const Request& request) {
+awaitable<Response> handle(Server& service, const Request& request) {
   const auto target = request.target();
   const auto now = service.clock.now();
   const auto is = [&](http::verb verb, const char* path) {
@@ -113,7 +113,7 @@ awaitable<Response> handle(Service& service, const Request& request) {
   co_return reply(status::not_found);
 }
 
-awaitable<void> serve(asio::ip::tcp::socket socket, Service& service) {
+awaitable<void> serve(asio::ip::tcp::socket socket, Server& service) {
   boost::beast::flat_buffer buffer;
   for (bool goes_on = true; goes_on;) {
     Request request;
@@ -130,7 +130,7 @@ awaitable<void> serve(asio::ip::tcp::socket socket, Service& service) {
   }
 }
 
-awaitable<void> accept(asio::ip::tcp::acceptor port, Service& service) {
+awaitable<void> accept(asio::ip::tcp::acceptor port, Server& service) {
   for (;;) {
     auto socket = co_await port.async_accept(use_awaitable);
     asio::co_spawn(port.get_executor(), serve(std::move(socket), service), asio::detached);
@@ -166,7 +166,7 @@ int main(int argc, char** argv) {
   if (!port) return raftkit::report(*start.log, port.error());
   const auto member = raftkit::launch(io.get_executor(), options);
   if (!member) return raftkit::report(*start.log, member.error());
-  Service service{(*member)->node(), queue, *clock, metrics};
+  Server service{(*member)->node(), queue, *clock, metrics};
   asio::co_spawn(io, accept(*std::move(port), service), [](const std::exception_ptr& thrown) {
     if (thrown) std::rethrow_exception(thrown);
   });

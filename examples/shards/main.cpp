@@ -135,7 +135,7 @@ int main(int argc, char** argv) {
   if (!port) return raftkit::report(*start.log, port.error());
   const auto instance = raftkit::launch_host(io.get_executor(), options);
   if (!instance) return raftkit::report(*start.log, instance.error());
-  shards::Service service((*instance)->host(), placement);
+  shards::Server service((*instance)->host(), placement);
   shards::serve(*port, [&](const auto& words, const auto& reply) { service.handle(words, reply); });
   shards::Program program(io, **instance, placement, settings);
   program.tick();

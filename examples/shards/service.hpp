@@ -13,9 +13,9 @@
 namespace shards {
 
 /// Owner: the main thread.
-class Service {
+class Server {
  public:
-  Service(raftkit::Host& host, const Placement& placement) : host_(host), placement_(placement) {}
+  Server(raftkit::Host& host, const Placement& placement) : host_(host), placement_(placement) {}
 
   void handle(const Words& request, const Reply& reply) {
     const auto is = [&](const char* verb, std::size_t arguments) {

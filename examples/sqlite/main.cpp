@@ -39,13 +39,13 @@ using replicated_sql::SqlStateMachine;
 
 constexpr std::size_t kMaxLineBytes = std::size_t{1} << 20;
 
-struct Service {
+struct Server {
   raftkit::Node& node;
   SqlStateMachine& database;
   const raftkit::ClusterClock& clock;
 };
 
-awaitable<std::string> propose(Service& service, const Result<Bytes> request) {
+awaitable<std::string> propose(Server& service, const Result<Bytes> request) {
   if (!request) co_return "error " + request.error().message();
   const auto applied = co_await service.node.async_propose(*request, use_awaitable);
   const auto answer = raftkit::decode_session_answer(applied.result).value();
@@ -55,7 +55,7 @@ awaitable<std::string> propose(Service& service, const Result<Bytes> request) {
   co_return "error the session has expired, or has moved past this sequence number";
 }
 
-awaitable<std::string> handle(Service& service, const std::string line) {
+awaitable<std::string> handle(Server& service, const std::string line) {
   std::istringstream words(line);
   std::string verb;
   std::string rest;
@@ -93,7 +93,7 @@ awaitable<std::string> handle(Service& service, const std::string line) {
 }
 
 /// Ends with an exception when the client disconnects.
-awaitable<void> converse(Service& service, asio::ip::tcp::socket socket) {
+awaitable<void> converse(Server& service, asio::ip::tcp::socket socket) {
   std::string received;
   while (true) {
     const std::size_t length = co_await asio::async_read_until(
@@ -114,7 +114,7 @@ awaitable<void> converse(Service& service, asio::ip::tcp::socket socket) {
   }
 }
 
-awaitable<void> accept_clients(Service& service, asio::ip::tcp::acceptor acceptor) {
+awaitable<void> accept_clients(Server& service, asio::ip::tcp::acceptor acceptor) {
   while (true) {
     boost::system::error_code failed;
     auto socket = co_await acceptor.async_accept(asio::redirect_error(use_awaitable, failed));
@@ -169,7 +169,7 @@ int main(int argc, char** argv) {
   if (!acceptor) return raftkit::report(*start.log, acceptor.error());
   const auto member = raftkit::launch(io.get_executor(), options);
   if (!member) return raftkit::report(*start.log, member.error());
-  Service service{
+  Server service{
       (*member)->node(), static_cast<SqlStateMachine&>((*member)->state_machine()), *clock};
   asio::co_spawn(io, accept_clients(service, *std::move(acceptor)), asio::detached);
   return raftkit::run_until_signal(io, **member);
