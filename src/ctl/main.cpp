@@ -40,7 +40,11 @@ class Waiting {
       return Error(Errc::timed_out,
                    "the time is up after " + std::to_string(now) + " s: " + latest_);
     if (now < shown_at_ + (latest_ == shown_ ? 10 : 1)) return {};
-    std::cerr << "[" << now << " s] " << latest_ << '\n';
+    // A problem's remedy follows its first sentence, and would harm a cluster that is only
+    // starting.
+    constexpr std::uint64_t seconds_without_remedy = 30;
+    const std::size_t end = now < seconds_without_remedy ? latest_.find(". ") : std::string::npos;
+    std::cerr << "[" << now << " s] " << latest_.substr(0, end) << '\n';
     shown_at_ = now;
     shown_ = latest_;
     return {};
