@@ -14,6 +14,7 @@ import sys
 
 from harness.api_client import expect_equal
 from harness.backups import restore_member
+from harness.bad_days import Member
 from harness.cases import run
 from harness.members import Cluster, etcdctl, wait_until
 from harness.releases import PREVIOUS_RELEASE, released_program
@@ -70,8 +71,16 @@ class Puts(Traffic):
 
 
 def two_sites_with_users_are_upgraded_rolled_back_and_restored(cluster: Cluster) -> None:
-    def start(member: int) -> None:
-        cluster.start_member(member, initial_witnesses=cluster.names[WITNESS], witness=str(member == WITNESS).lower())
+    def start(member: int, **changed: str) -> None:
+        cluster.start_member(member, initial_witnesses=cluster.names[WITNESS], witness=str(member == WITNESS).lower(), **changed)
+
+    def empty_history_files(member: int) -> None:
+        older, cluster.program = cluster.program, newer
+        start(member, history_files="false")
+        Member(cluster, member).wait_for_page("/readyz", 200)
+        wait_until("the store has an older format", lambda: Member(cluster, member).metric("kvstore_store_format") <= 6)
+        cluster.terminate(member)
+        cluster.program = older
 
     newer, cluster.program = cluster.program, OLDER["kvstore"]
     cluster.flags = ["--bcrypt-cost=4", "--snapshot-count=20", "--snapshot-catchup-entries=2"]
@@ -88,6 +97,8 @@ def two_sites_with_users_are_upgraded_rolled_back_and_restored(cluster: Cluster)
             cluster.kill(member)
             ask_kvstore(cluster, survivor, f"--user=root:r put without {member}")
             puts.await_more()
+            if cluster.program != newer and member != WITNESS:
+                empty_history_files(member)
             start(member)
             for reader in (0, 1):
                 found = ask_kvstore(cluster, reader, "--user=root:r get large z --print-value-only")

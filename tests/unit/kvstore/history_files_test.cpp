@@ -46,6 +46,16 @@ std::size_t stored_records(const Machine& machine, char table) {
   return count;
 }
 
+/// Writes the key "k" into several files first. Returns the damaged file's path.
+std::string damage_first_file(Machine& machine, bool is_removed) {
+  overwrite(machine, "k", 60);
+  std::string path = history_files_of(machine).front();
+  machine.disk().set_content(path, std::string(machine.disk().file_size(path).value(), 'x'));
+  if (is_removed) must(machine.disk().remove_file(path));
+  machine.reopen();
+  return path;
+}
+
 void reopen_without_files(Machine& machine) {
   machine.set_history_options({.has_files = false});
   machine.reopen();
@@ -136,8 +146,9 @@ TEST_CASE("A defragmentation frees the compacted part of a history file", "[kvst
 
 TEST_CASE("The quota counts about the same for a history in files and in the tables",
           "[kvstore][history]") {
-  const auto [keys, rounds] =
-      GENERATE(std::pair(4000, 1), std::pair(2000, 10), std::pair(20, 1000));
+  const auto shape = GENERATE(std::pair(4000, 1), std::pair(2000, 10), std::pair(20, 1000));
+  const int keys = shape.first;
+  const int rounds = shape.second;
   const int kind = GENERATE(0, 1, 2);
   CAPTURE(keys, rounds, kind);
   const auto value_of = [&](int key, int round) {
@@ -149,6 +160,7 @@ TEST_CASE("The quota counts about the same for a history in files and in the tab
   allow_value_files(sender);
   for (int round = 0; round < rounds; ++round) {
     std::vector<Command> batch;
+    batch.reserve(static_cast<std::size_t>(keys));
     for (int key = 0; key < keys; ++key)
       batch.push_back(command_of(put_of("/services/" + std::to_string(key), value_of(key, round))));
     sender.apply(batch);
@@ -179,7 +191,7 @@ TEST_CASE("A compaction frees LevelDB's overwritten records, although it removes
 
   compact_all(machine);
 
-  CHECK((*machine).sizes().in_use_bytes < 2 * keys * kValueBytes);
+  CHECK((*machine).sizes().in_use_bytes < kValueBytes * keys * 2);
 }
 
 TEST_CASE("After the loss of all history files, a compaction spares the new ones",
@@ -289,29 +301,29 @@ TEST_CASE("The way back waits for disk space, and a compaction needs none", "[kv
   CHECK(machine.view()->position().format <= mvcc::kFormatWithValueFiles);
 }
 
-TEST_CASE("A damaged history file fails only the reads that need it, until it is compacted",
+TEST_CASE("A damaged history file fails the reads that need it", "[kvstore][history]") {
+  Machine machine = machine_with_value_files();
+  const std::string path = damage_first_file(machine, GENERATE(false, true));
+
+  const raftkit::Error error = machine.read(range_of("k", "", 3)).error();
+
+  CHECK(error == raftkit::Errc::corrupt_data);
+  CHECK_THAT(error.message(), Catch::Contains(path));
+  CHECK(mvcc::StoredChanges(*machine.view(), 2).outcome().error() == raftkit::Errc::corrupt_data);
+  CHECK_THROWS(machine.capture());
+}
+
+TEST_CASE("A store with a damaged history file goes on, and a compaction removes the damage",
           "[kvstore][history]") {
   Machine machine = machine_with_value_files();
-  overwrite(machine, "k", 60);
-  const std::string path = history_files_of(machine).front();
-  if (GENERATE(false, true)) {
-    machine.disk().set_content(path, std::string(machine.disk().file_size(path).value(), 'x'));
-  } else {
-    must(machine.disk().remove_file(path));
-  }
-  machine.reopen();
-
-  const auto old = machine.read(range_of("k", "", 3));
-  REQUIRE(old.error() == raftkit::Errc::corrupt_data);
-  CHECK_THAT(old.error().message(), Catch::Contains(path));
-  CHECK(mvcc::StoredChanges(*machine.view(), 2).outcome().error() == raftkit::Errc::corrupt_data);
+  damage_first_file(machine, GENERATE(false, true));
   CHECK_THROWS(hash_of(machine));
-  CHECK_THROWS(machine.capture());
   CHECK(machine.view()->database().damage().is_known());
   overwrite(machine, "k", 1);
   CHECK(value_at(machine, "k", 50) == small_value(50));
 
   compact_all(machine);
+
   (void)hash_of(machine);
   CHECK_FALSE(machine.view()->database().damage().is_known());
 }
