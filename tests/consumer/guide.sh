@@ -35,7 +35,7 @@ if [ "$(grep -xE 'kept|hello' output)" != "$(printf 'kept\nhello')" ] || grep -i
   exit 1
 fi
 peer=http://127.0.0.1:$((port / 10 + 1))1
-echo 2 x 3 | timeout 60 build/counter --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" 2>counter.log |
+echo 2 x 3 | timeout 60 build/counter --name counter --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" 2>counter.log |
   diff <(printf '%s\n' 2 'that is no number' 5) -
 counted=$(timeout 60 build/three_nodes)
 diff <(echo 'node 3 has counted 1') - <<<"$counted"
