@@ -104,8 +104,8 @@
 # The default shrinks with --memory-limit-bytes.
 #max-watcher-bytes: 134217728
 
-# Append the history of small values to files of its own, which halves the cost of a put. With
-# false, the member moves that history back into LevelDB, as a rollback to 0.5.0 requires.
+# Append the history of small values to files of its own, which makes puts cheaper. With false, the
+# member moves that history back into LevelDB, as a rollback to 0.5.0 requires.
 #history-files: true
 
 # Memory limit in bytes for the whole member, at least 134217728. Work that does not fit waits, and
