@@ -4,6 +4,7 @@ The caller must be root, in mount and network namespaces of its own.
 """
 import fcntl
 import os
+import signal
 import struct
 import subprocess
 import sys
@@ -79,6 +80,10 @@ class Machines(demo.Cluster):
 
     def cut_power(self, hosts):
         """Ends the processes, and leaves on their disks only what had reached them."""
+        # A host that saw its disk fail would exit, and a kill during its leak check leaves a sanitizer's report.
+        for host in hosts:
+            if host in self.processes:
+                self.processes[host].send_signal(signal.SIGSTOP)
         for host in hosts:
             directory = os.open(self.directory / f"host{host}", os.O_RDONLY)
             fcntl.ioctl(directory, SHUTDOWN, struct.pack("I", WITHOUT_JOURNAL))
