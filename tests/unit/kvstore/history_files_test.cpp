@@ -114,6 +114,8 @@ TEST_CASE("A read of an old revision needs only the blocks up to the key's next 
 TEST_CASE("A compaction deletes whole history files, as soon as no reader needs them",
           "[kvstore][history]") {
   Machine machine = machine_with_value_files();
+  machine.set_step_bytes(GENERATE(1U, 1U << 20));
+  machine.reopen();
   overwrite(machine, "k", 200);
   const std::size_t files_before = history_files_of(machine).size();
   auto reader = machine.view();

@@ -81,12 +81,13 @@ Result<bool> HistoryTrimmer::step(const MustGo& must_go, std::uint64_t free_file
   std::int64_t first_revision = first_revision_;
   const auto committed = hooks_.commit([&](Writer& writer) -> Result<void> {
     for (const BlockPlace& block : *front) {
-      if (!must_go(writer, block) || writer.held_bytes() >= writer.step_bytes()) break;
+      if (!must_go(writer, block)) break;
       const bool is_copied = block.last_revision >= writer.compacted();
       if (auto fits = is_copied ? files_.check_space(free_files) : Result<void>(); !fits)
         return fits;
       if (auto removed = writer.remove_block(block); !removed) return removed;
       first_revision = block.last_revision + 1;
+      if (writer.held_bytes() >= writer.step_bytes()) break;
     }
     return {};
   });
