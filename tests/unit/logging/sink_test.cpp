@@ -3,6 +3,7 @@
 #include <chrono>
 #include <csignal>
 #include <map>
+#include <poll.h>
 #include <sstream>
 #include <string>
 #include <sys/resource.h>
@@ -202,7 +203,11 @@ TEST_CASE("A slow reader loses lines rather than set the pace of the process", "
   std::ptrdiff_t taken = 0;
   std::thread reader([&] {
     for (std::string part(16'384, ' '); !is_done; part.assign(part.size(), ' ')) {
+      // It reads only after the pipe has been full for a while, so it is slower than any writer.
+      pollfd room = {pipe.writer(), POLLOUT, 0};
+      const bool is_full = poll(&room, 1, 0) == 0;
       std::this_thread::sleep_for(std::chrono::milliseconds(20));
+      if (!is_full) continue;
       if (read(pipe.reader(), part.data(), part.size()) > 0) taken += count_lines(part);
     }
   });

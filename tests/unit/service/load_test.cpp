@@ -37,7 +37,8 @@ TEST_CASE("More callers and larger answers than a session admits cost few furthe
   for (int each = 0; each < commands; ++each)
     service.propose(Bytes::copy_of("a"), {}, [&](const auto& done) { answered += done ? 1 : 0; });
 
-  wait_until([&] { return answered == commands; });
+  for (int seen = 0; seen < commands; seen = answered)
+    wait_until([&] { return answered > seen; });
   CHECK(applied == commands);
   CHECK(must(service.status()).applied.value < commands + 100);
 }
