@@ -111,3 +111,6 @@ unit_program(kvstore_server FOLDERS kvstore_credentials kvstore_grpc kvstore_pla
 target_compile_definitions(unit_kvstore_server PRIVATE KVSTORE_DIRECTORY="${PROJECT_SOURCE_DIR}/examples/kvstore")
 raftkit_uses_asio(unit_kvstore unit_kvstore_server)
 set_tests_properties(unit/kvstore PROPERTIES COST 900)
+if(RAFTKIT_SANITIZE)  # Under ThreadSanitizer, each takes 18 minutes of CPU time, and shares the cores with other tests.
+  set_tests_properties(unit/kvstore unit/testing PROPERTIES TIMEOUT 7200)
+endif()
