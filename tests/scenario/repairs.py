@@ -213,7 +213,9 @@ def a_write_meets_the_missing_store(cluster: Cluster) -> None:
 
 def clients_do_not_notice_repairs(cluster: Cluster) -> None:
     """Each member is repaired in turn, slowly, while clients that know all endpoints watch, write and read."""
-    start(cluster, *FLAGS, "--snapshot-bytes-per-second=500000").soon("kv/put", key=b"ballast", value=os.urandom(1 << 20))
+    # Clients do notice an election, and ThreadSanitizer can halt a member for two seconds while it reads its symbols.
+    flags = ["--corrupt-check-time=300ms", "--election-timeout=4000", "--snapshot-bytes-per-second=500000"]
+    start(cluster, *flags).soon("kv/put", key=b"ballast", value=os.urandom(1 << 20))
     Member(cluster).soon("kv/put", key=b"large", value=value_of(0, 0))
     line = ["etcdctl", f"--endpoints={cluster.all_clients()}", "watch", "--rev=1", "service"]
     with contextlib.ExitStack() as cleanup:
