@@ -166,7 +166,8 @@ class Client {
     for (bool has_more = true; has_more;) {
       TightMeter meter(room);
       auto message = next(*view(), meter).value();
-      if (message.size() > 0) messages_.push_back(drain(message, view, room).value());
+      const std::size_t piece = room + message.size() / 1000;  // Each piece reads its value again.
+      if (message.size() > 0) messages_.push_back(drain(message, view, piece).value());
       has_more = message.has_successor;
     }
   }
