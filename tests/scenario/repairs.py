@@ -23,7 +23,7 @@ from harness.api_client import expect_equal
 from harness.bad_days import VALUE_FILES_LEVEL, Member, ctl, exit_status, flip_bit, members_of, start
 from harness.cases import Failed, expect
 from harness.damage import BLOCK, FAST_ELECTIONS, KINDS, STATES, Cell, damage, delete_directory, put_back, run_table, shuffled_cells, used_part
-from harness.members import Cluster, environment, etcdctl, wait_until
+from harness.members import SLOWDOWN, Cluster, environment, etcdctl, wait_until
 
 FLAGS = ["--corrupt-check-time=300ms", *FAST_ELECTIONS]
 SHORT_LOG = ["--snapshot-count=10", "--snapshot-catchup-entries=10"]
@@ -213,8 +213,8 @@ def a_write_meets_the_missing_store(cluster: Cluster) -> None:
 
 def clients_do_not_notice_repairs(cluster: Cluster) -> None:
     """Each member is repaired in turn, slowly, while clients that know all endpoints watch, write and read."""
-    # Clients do notice an election, and ThreadSanitizer can halt a member for two seconds while it reads its symbols.
-    flags = ["--corrupt-check-time=300ms", "--election-timeout=4000", "--snapshot-bytes-per-second=500000"]
+    # Clients do notice an election, and under a sanitizer a member may pause for seconds.
+    flags = [*FLAGS, f"--election-timeout={500 * SLOWDOWN}", "--snapshot-bytes-per-second=500000"]
     start(cluster, *flags).soon("kv/put", key=b"ballast", value=os.urandom(1 << 20))
     Member(cluster).soon("kv/put", key=b"large", value=value_of(0, 0))
     line = ["etcdctl", f"--endpoints={cluster.all_clients()}", "watch", "--rev=1", "service"]
