@@ -68,17 +68,17 @@ void LogRepair::ask_for_entries(NodeId source) {
 
 /// Node 3 has joined after the entry that node 1 has lost, and node 2 is down. Node 3 is the only
 /// source, and cannot become the leader without the vote of node 1.
-void LogRepair::note_newcomer(const Envelope& envelope) {
+void LogRepair::note_newcomer(NodeId peer) {
   constexpr std::size_t most_newcomers = 16;
-  const bool leads_or_campaigns = std::holds_alternative<HeartbeatRequest>(envelope.message) ||
-                                  std::holds_alternative<VoteRequest>(envelope.message);
-  if (!leads_or_campaigns || state_.membership()->contains(envelope.from)) return;
+  if (state_.membership()->contains(peer)) return;
   if (newcomers_.size() == most_newcomers) newcomers_.clear();  // Those that run call again.
-  newcomers_.insert(envelope.from);
+  newcomers_.insert(peer);
 }
 
 void LogRepair::receive(const Envelope& envelope) {
-  note_newcomer(envelope);
+  const bool leads_or_campaigns = std::holds_alternative<HeartbeatRequest>(envelope.message) ||
+                                  std::holds_alternative<VoteRequest>(envelope.message);
+  if (leads_or_campaigns) note_newcomer(envelope.from);
   if (is_complete_ || std::ranges::count(sources(), envelope.from) == 0) return;
   if (const auto* answer = as_entries_answer(envelope)) take_entries(envelope.from, *answer);
   if (const auto* offer = as_state_offer(envelope)) take_state(envelope.from, offer->snapshot);

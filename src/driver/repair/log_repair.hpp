@@ -26,6 +26,8 @@ class LogRepair {
   /// Call it only until is_complete().
   void tick();
   void receive(const Envelope& envelope);
+  /// Adds a source that the readable part of the log does not name.
+  void note_newcomer(NodeId peer);
 
   [[nodiscard]] Error describe() const;
   [[nodiscard]] const LostEntries& lost() const { return lost_; }
@@ -39,7 +41,6 @@ class LogRepair {
   [[nodiscard]] std::vector<NodeId> sources() const;
   void ask_for_entries(NodeId source);
   void try_next_source();
-  void note_newcomer(const Envelope& envelope);
   void take_entries(NodeId source, const AppendRequest& answer);
   void take_state(NodeId source, const SnapshotMeta& state);
   [[nodiscard]] bool holds(const EntryId& entry) const;

@@ -56,6 +56,10 @@ class Repairs {
   void flush();
   /// Returns false if the message is not about a repair.
   [[nodiscard]] bool receive(const Envelope& envelope);
+  /// `peer` may have joined after the last entry that this member can read.
+  void note_newcomer(NodeId peer) {
+    if (lacks_entries()) repair_->of_log->note_newcomer(peer);
+  }
   /// The note at `index` is committed, and all entries before it are dispatched.
   void on_note(const DigestNote& note, Index index);
   void on_suspended() { --pending_suspensions_; }
