@@ -44,7 +44,7 @@ Result<void> Driver::admit(const Introduction& peer) {
     strangers_.note(peer, *membership());
     // A learner neither leads nor campaigns, so a LogRepair hears of it only here. Only a host's
     // introduction has a term, and has passed the fence against an earlier era.
-    if (options_.is_hosted || era_of(node_.term()) == 0) repairs_.note_newcomer(peer.node);
+    if (peer.is_host || era_of(node_.term()) == 0) repairs_.note_newcomer(peer.node);
     return {};
   }
   // In answer to our call, a stranger need not introduce itself again.

@@ -109,6 +109,7 @@ bool HostedReplica::admits(StoreId store, const Notice& notice) {
   const auto admitted = input().admit({.node = notice.from,
                                        .store = store,
                                        .knows_up_to = notice.index,
+                                       .is_host = true,
                                        .founding_digest = notice.founding_digest});
   if (admitted) return true;
   Errc reason = Errc::peer_not_found;

@@ -130,6 +130,25 @@ TEST_CASE("A member that a lost entry has added is a source once it leads or cam
   CHECK(member.node->membership()->is_voter(NodeId{5}));
 }
 
+TEST_CASE("In a forced group, the introduction of a single node does not make it a source",
+          "[driver][repair]") {
+  LoneReplica member;
+  member.options.is_hosted = true;
+  const bool is_forced = GENERATE(false, true);
+  const bool is_host = GENERATE(false, true);
+  PersistBatch ballot;
+  ballot.hard_state = HardState{is_forced ? driver::next_era(Term{2}) : Term{2}, {}, Index{3}};
+  REQUIRE(member.store({kLost, kIntact}, 3).log->write({&ballot, 1}));
+  member.start();
+  member.disconnect(2);
+  member.disconnect(3);
+
+  REQUIRE(member.node->admit(
+      {.node = NodeId{5}, .store = StoreId{5}, .knows_up_to = Index{3}, .is_host = is_host}));
+
+  CHECK(member.asks() == (is_forced && !is_host ? "" : "5 for 2-2"));
+}
+
 TEST_CASE("A member with a lost entry remembers only so many newcomers", "[driver][repair]") {
   Lacking member;
   member.disconnect(2);
