@@ -101,9 +101,16 @@ const char* objection_to(const rocksdb::ColumnFamilyOptions& family) {
   if (family.comparator->timestamp_size() > 0)
     return "a comparator with timestamps lets each member drop other versions, so put the time "
            "into the key";
-  if (const auto tables = tables_of(family); !tables || tables->checksum == rocksdb::kNoChecksum)
-    return "use a block-based table_factory with a checksum, which snapshots and repairs rely on";
+  if (!tables_of(family))
+    return "use a block-based table_factory, because snapshots and repairs rely on its checksums";
   return nullptr;
+}
+
+void turn_checksums_on(rocksdb::ColumnFamilyOptions& family) {
+  Tables tables = tables_of(family).value();
+  if (tables.checksum != rocksdb::kNoChecksum) return;
+  tables.checksum = rocksdb::kCRC32c;
+  family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
 }
 
 /// Indexes and filters grow with the data, so they go into the cache, in small pieces.
@@ -151,7 +158,8 @@ rocksdb::DBOptions database_options(rocksdb::DBOptions options, const StateMachi
   options.error_if_exists = false;
   options.atomic_flush = true;  // Without RocksDB's log, only this keeps the families consistent.
   options.paranoid_checks = true;
-  options.unordered_write = false;  // A parallel read would see half a command.
+  options.best_efforts_recovery = false;  // It would hide lost files from the repair.
+  options.unordered_write = false;        // A parallel read would see half a command.
   options.avoid_flush_during_recovery = options.allow_2pc = options.enable_pipelined_write = false;
   options.manifest_preallocation_size = std::size_t{64} << 10;
   // The simulator runs the destructor for a crash.
@@ -196,10 +204,6 @@ Result<Settings> Settings::make(const RocksDbOptions& options,
     return Error(
         Errc::invalid_option,
         "RocksDbOptions: leave wal_dir and db_paths empty, because a snapshot is one directory");
-  if (given.best_efforts_recovery)
-    return Error(Errc::invalid_option,
-                 "RocksDbOptions: turn best_efforts_recovery off, because it hides lost files from "
-                 "the repair");
   Settings settings{database_options(rocksdb::DBOptions(given), home),
                     {{rocksdb::kDefaultColumnFamilyName, given}, {kOwnFamily, own_family(given)}}};
   for (const Family& family : options.families) {
@@ -212,6 +216,7 @@ Result<Settings> Settings::make(const RocksDbOptions& options,
     if (const char* objection = objection_to(family))
       return Error(Errc::invalid_option,
                    "RocksDbOptions, column family \"" + name + "\": " + objection);
+    turn_checksums_on(family);
     if (options.pool || has_default_cache(family)) share_cache(family, cache);
     fit_to_pool(family);
     // The simulator copies the files.

@@ -161,14 +161,13 @@ TEST_CASE("A parallel read sees one state while commands go on") {
 TEST_CASE("A member refuses RocksDB options that a snapshot cannot follow") {
   Texts texts(1);
   const std::string elsewhere = texts.places.root / "elsewhere";
-  std::vector<RocksDbOptions> refused(7);
+  std::vector<RocksDbOptions> refused(6);
   refused[0].database.wal_dir = elsewhere;
   refused[1].database.db_paths = {{elsewhere, 1}};
   refused[2].database.cf_paths = {{elsewhere, 1}};
   refused[3].families = {{"raftkit", {}}};
   refused[4].database.compaction_style = rocksdb::kCompactionStyleFIFO;
   refused[5].database.table_factory.reset(rocksdb::NewPlainTableFactory());
-  refused[6].database.best_efforts_recovery = true;
 
   for (const RocksDbOptions& options : refused) {
     LaunchOptions member = texts.member(0);
@@ -177,6 +176,24 @@ TEST_CASE("A member refuses RocksDB options that a snapshot cannot follow") {
   }
 
   CHECK(ask(texts.start(0), "a") == "a");
+}
+
+TEST_CASE("A member overrides the RocksDB options that would hide damage") {
+  RocksDbOptions options{.families = {{"copy", {}}}};
+  rocksdb::BlockBasedTableOptions tables;
+  tables.checksum = rocksdb::kNoChecksum;
+  options.database.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
+  options.database.best_efforts_recovery = true;
+  Texts texts(1);
+  texts.machine = [&](const auto& home) { return std::make_unique<Text>(home, options); };
+
+  CHECK(ask(texts.start(0), "a") == "a");
+
+  const rocksdb::Options used =
+      must(texts[0].read<Text>([](const Text& text) { return text.database()->db->GetOptions(); }));
+  CHECK_FALSE(used.best_efforts_recovery);
+  CHECK(used.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()->checksum ==
+        rocksdb::kCRC32c);
 }
 
 TEST_CASE("A host founds a group on RocksDB once its options are corrected") {
