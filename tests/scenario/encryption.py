@@ -21,10 +21,10 @@ from harness import certificates
 from harness import members
 from harness.cases import Failed, expect, run
 from harness.http_calls import text_of
-from harness.members import wait_until
+from harness.members import SLOWDOWN, wait_until
 from harness.steps import must, refused, start_alone, status
 
-TIMEOUT = 20
+TIMEOUT = 20 * SLOWDOWN
 SILENT = 300
 NOTICED_SECONDS = 1.5  # when a new certificate counts
 AUTHORITY = None  # made by main(), and another one that the members do not know

@@ -15,7 +15,7 @@ from harness.api_client import expect_equal, prefix
 from harness.bad_days import (MIB, Member, ctl, enter_mount_namespace, exit_status, fill_disk, members_of, restore, small_disks,
                               start, with_members)
 from harness.cases import Failed, expect, run
-from harness.members import Cluster, etcdctl, wait_until
+from harness.members import SLOWDOWN, Cluster, etcdctl, wait_until
 from harness.pages import ROOT
 
 LARGE = random.Random(1).randbytes(MIB)
@@ -260,7 +260,7 @@ def formula_of_the_manual_is_enough(cluster: Cluster) -> None:
         cluster.start_member(2)
         least_free = []
         wait_until("the member catches up", lambda: least_free.append(shutil.disk_usage(cluster.data(2)).free)
-                   or Member(cluster, 2).page("/readyz")[0] == 200, 120)
+                   or Member(cluster, 2).page("/readyz")[0] == 200, 120 * SLOWDOWN)
         ctl(cluster, 2, "defrag")
         expect(cluster.log(2), "snapshot_restore")
         expect_equal("lines about disk space", re.findall("log_full|disk_full|no_space", cluster.log(2)), [])

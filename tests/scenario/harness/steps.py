@@ -5,9 +5,9 @@ import subprocess
 
 from harness.cases import Failed, expect
 from harness.http_calls import fetch
-from harness.members import NAMES, etcdctl
+from harness.members import NAMES, SLOWDOWN, etcdctl
 
-END_SECONDS = 30
+END_SECONDS = 30 * SLOWDOWN
 REMOVED = 3  # the exit status of a member that was removed from its cluster
 
 
