@@ -9,7 +9,7 @@ import shutil
 from harness.cases import Failed
 from harness.certificates import CertificateAuthority, jwt_flag
 from harness.judges import NOT_INSTALLED, carry_out, holds
-from harness.members import Cluster
+from harness.members import SLOWDOWN, Cluster
 from harness.steps import must
 
 IDENTITIES = ["simple", "jwt", "certificate"]
@@ -83,8 +83,8 @@ def add_identity_option(parser):
 
 
 def judge_with_auth(options, prefixes, run):
-    """Starts one cluster for each identity, and calls `run` with each of them at the same time. `run` returns a list of
-    verdicts. Returns the exit status."""
+    """Starts one cluster for each identity, and calls `run` with each of them. `run` returns a list of verdicts.
+    Returns the exit status."""
     server = shutil.which(options.server)
     if server is None:
         print(f"SKIPPED: {options.server} is not installed")
@@ -106,7 +106,8 @@ def judge_with_auth(options, prefixes, run):
             cluster.show_logs()
         return verdicts
 
-    with concurrent.futures.ThreadPoolExecutor(len(IDENTITIES)) as pool:
+    # Nine instrumented members would starve each other until leases expire.
+    with concurrent.futures.ThreadPoolExecutor(len(IDENTITIES) if SLOWDOWN == 1 else 1) as pool:
         verdicts = [verdict for some in pool.map(verdicts_of, options.identity or IDENTITIES) for verdict in some]
     print(f"{len(verdicts)} judges with auth, {verdicts.count(False)} do not hold")
     if not verdicts or not all(verdicts):
