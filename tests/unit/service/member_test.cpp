@@ -250,8 +250,12 @@ TEST_CASE("A leader keeps the log of an absent voter while that is smaller than 
     return must(leader.status()).first;
   };
 
+  const Term term = must(third.status()).term;
   CHECK(first_after_four_mib() <= needed);
-  CHECK(first_after_four_mib() > needed + 4);
+  const Index first = first_after_four_mib();
+  // A slow machine may hold another election. Its winner does not know how much the absent voter
+  // lacks, and keeps as much log as the state is large.
+  CHECK(first > (must(third.status()).term == term ? needed + 4 : needed));
 }
 
 }  // namespace raftkit::test::member
