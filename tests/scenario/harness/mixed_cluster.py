@@ -7,14 +7,14 @@ import time
 
 from harness.cases import Failed
 from harness.large_values import LargeValues
-from harness.members import NAMES, START_SECONDS, STOP_SECONDS, etcdctl, wait_until
+from harness.members import NAMES, SLOWDOWN, START_SECONDS, STOP_SECONDS, etcdctl, wait_until
 from harness.steps import hashes, member_status
 from harness.traffic import encoded
 
 KEYS = 3000  # of each prefix
 PUTS_PER_WRITE = 120
 SMALL_LOG = ["--snapshot-count=100", "--snapshot-catchup-entries=10"]
-COMPARISONS = ["--experimental-initial-corrupt-check", "--experimental-corrupt-check-time=2s"]
+COMPARISONS = ["--experimental-initial-corrupt-check", f"--experimental-corrupt-check-time={2 * SLOWDOWN}s"]
 # Well beyond what the log keeps with these flags.
 ENTRIES_AWAY = 300
 TRIES = 20
@@ -46,7 +46,8 @@ class MixedCluster:
     def ask(self, member, *arguments, stdin=""):
         """Again while it is refused, as clients do while leaders change."""
         deadline = time.monotonic() + START_SECONDS
-        while (result := etcdctl([*arguments], self.cluster.client(member), stdin.encode())).returncode != 0:
+        words = [f"--command-timeout={5 * SLOWDOWN}s", *arguments]
+        while (result := etcdctl(words, self.cluster.client(member), stdin.encode())).returncode != 0:
             if time.monotonic() > deadline:
                 raise Failed(f"{NAMES[member]} refuses {arguments}: {result.stderr.decode()}")
             time.sleep(0.1)
