@@ -66,6 +66,27 @@ void damage_tables(const fs::path& database) {
   }
 }
 
+rocksdb::Options without_checksums() {
+  rocksdb::BlockBasedTableOptions tables;
+  tables.checksum = rocksdb::kNoChecksum;
+  rocksdb::Options options;
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
+  return options;
+}
+
+void put_without_checksums(const fs::path& database, const std::string& text) {
+  std::vector<rocksdb::ColumnFamilyHandle*> families;
+  rocksdb::DB* opened = nullptr;
+  Text::check(rocksdb::DB::Open({}, database,
+                                {{"default", without_checksums()}, {"copy", {}}, {"raftkit", {}}},
+                                &families, &opened));
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  for (auto* family : families)
+    Text::check(db->DestroyColumnFamilyHandle(family));
+  Text::check(db->Put({}, "text", text));
+  Text::check(db->Flush({}));
+}
+
 TEST_CASE("RocksDB keeps its data and sessions through a restart, and in a backup") {
   Texts texts(1);
   const SessionId session{must(texts.start(0).forward(OpenSession{})).index.value};
@@ -179,10 +200,7 @@ TEST_CASE("A member refuses RocksDB options that a snapshot cannot follow") {
 }
 
 TEST_CASE("A member overrides the RocksDB options that would hide damage") {
-  RocksDbOptions options{.families = {{"copy", {}}}};
-  rocksdb::BlockBasedTableOptions tables;
-  tables.checksum = rocksdb::kNoChecksum;
-  options.database.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
+  RocksDbOptions options{.database = without_checksums(), .families = {{"copy", {}}}};
   options.database.best_efforts_recovery = true;
   Texts texts(1);
   texts.machine = [&](const auto& home) { return std::make_unique<Text>(home, options); };
@@ -194,6 +212,21 @@ TEST_CASE("A member overrides the RocksDB options that would hide damage") {
   CHECK_FALSE(used.best_efforts_recovery);
   CHECK(used.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()->checksum ==
         rocksdb::kCRC32c);
+}
+
+TEST_CASE("A member opens and backs up tables without checksums") {
+  Texts texts(1);
+  ask(texts.start(0), "a");
+  must(texts[0].snapshot());
+  texts.stop(0);
+  put_without_checksums(texts.first_database(0), "unchecked");
+  const std::string backup = texts.places.root / "backup";
+
+  must(texts.start(0).backup(backup));
+
+  Texts restored(1);
+  CHECK(ask(texts[0], "!") == "unchecked!");
+  CHECK(ask(restored.start_from(seed_from_backup(backup)), "!") == "unchecked!");
 }
 
 TEST_CASE("A host founds a group on RocksDB once its options are corrected") {
