@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "base/founders.hpp"
+#include "driver/peers/era.hpp"
 #include "driver/recovery.hpp"
 #include "support/core_group.hpp"
 #include "support/printing.hpp"
@@ -124,6 +125,34 @@ TEST_CASE("A host that has lost its data is refused under its old member ID", "[
   REQUIRE(hubs.within(5 * kTimeoutTicks, [&] { return hubs.at(3, 1).failure.has_value(); }));
   CHECK(*hubs.at(3, 1).failure == Errc::store_mismatch);
   CHECK(hubs.at(3, 1).applied.empty());
+}
+
+TEST_CASE("In a forced group, a replica asks a learner on another host for lost entries", "[hub]") {
+  Hubs hubs({.hosts = 4, .tune_group = [](auto& options) { options.max_repairs = 1; }});
+  const RaftStatus before = hubs.raft(3, 1);
+  hubs.end(3, 1);
+  const Member learner{.id = NodeId{44}, .host = NodeId{4}};
+  REQUIRE(hubs.succeeds(hubs.change(1, MemberOperation::make_learner, learner)));
+  hubs.join(4, 1, 44);
+  REQUIRE(hubs.within(5 * kTimeoutTicks, [&] { return hubs.raft(4, 1).applied > before.last; }));
+  hubs.kill(1);
+  hubs.kill(2);
+  PersistBatch batch;
+  batch.group = GroupId{1};
+  batch.hard_state = HardState{driver::next_era(before.term), {}, hubs.raft(4, 1).commit};
+  REQUIRE(hubs.host(4).log->write({&batch, 1}));
+  batch.hard_state->commit = before.last + 1;
+  batch.append = {{{before.term, before.last + 1}, EntryType::lost, {}}};
+  REQUIRE(hubs.host(3).log->write({&batch, 1}));
+  hubs.messages.clear();
+
+  hubs.restart(3);
+  hubs.restart(4);
+  hubs.tick(5 * kTimeoutTicks);
+
+  CHECK(std::ranges::any_of(hubs.messages, [](const Envelope& sent) {
+    return sent.to == NodeId{4} && std::holds_alternative<AppendResponse>(sent.message);
+  }));
 }
 
 TEST_CASE("An erased replica never starts again, but a new member on its host does", "[hub]") {

@@ -196,8 +196,9 @@ void Hubs::run(FakeHost& host, GroupId group) {
   options_.tune_group(options);
   const auto snapshots = storage::make_memory_snapshot_store();
   const core::WitnessRole role{options.raft.id, options.self.is_witness};
-  auto recovered = value_or_throw(
-      driver::recover(*host.log, *snapshots, {group, StateMachineKind::in_memory, {}, role}));
+  driver::RecoverOptions recovery{group, StateMachineKind::in_memory, {}, role};
+  recovery.may_repair = options.max_repairs > 0;
+  auto recovered = value_or_throw(driver::recover(*host.log, *snapshots, recovery));
   auto ports = std::make_unique<FakeReplica>(*host.log);
   ports->replica = value_or_throw(host.hub->add(group, options, recovered, *ports));
   ports->replica->start();
