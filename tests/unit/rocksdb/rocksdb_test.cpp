@@ -77,9 +77,11 @@ rocksdb::Options without_checksums() {
 void put_without_checksums(const fs::path& database, const std::string& text) {
   std::vector<rocksdb::ColumnFamilyHandle*> families;
   rocksdb::DB* opened = nullptr;
-  Text::check(rocksdb::DB::Open({}, database,
+  Text::check(rocksdb::DB::Open({},
+                                database,
                                 {{"default", without_checksums()}, {"copy", {}}, {"raftkit", {}}},
-                                &families, &opened));
+                                &families,
+                                &opened));
   const std::unique_ptr<rocksdb::DB> db(opened);
   for (auto* family : families)
     Text::check(db->DestroyColumnFamilyHandle(family));
