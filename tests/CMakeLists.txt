@@ -194,10 +194,9 @@ if(NOT RAFTKIT_SANITIZE)  # who uses the package would have to sanitize, too
     package_test(examples_of_${version} consumer/released.sh examples ${RAFTKIT_RELEASE_${version}})
   endforeach()
   package_test(outside_queue consumer/released.sh queue {shared}/findings/embedding/src)
-  package_test(outside_sqlite consumer/released.sh sqlite {shared}/released/programs/sqlite)
-  package_test(outside_ledger consumer/released.sh ledger {shared}/released/programs/ledger)
-  package_test(outside_metastore consumer/released.sh metastore {shared}/released/programs/metastore)
-  package_test(outside_respkv consumer/released.sh respkv {shared}/released/programs/respkv)
+  foreach(program IN ITEMS sqlite ledger metastore respkv workq)
+    package_test(outside_${program} consumer/released.sh ${program} {shared}/released/programs/${program})
+  endforeach()
   if(RAFTKIT_BUILD_EXAMPLES)
     package_test(debian packages/check.sh)
     raftkit_test(package/on_bare_debian TIMEOUT 3600 NEEDS ${installed}

@@ -56,7 +56,7 @@ set(RAFTKIT_PART_older "cluster/(mixed_versions_.*|released_data_.*|witnesses_af
 set(RAFTKIT_PART_clusters
   "cluster/(site_loss_[35]|witness_under_faults_[35]|shards_faults_1000|auth_guards_stalls|kill_leaders|.*_long)"
   "cluster/(states|kubernetes.*|rights_under_faults|witness_bytes|npm_clients)" "unit/million_leases")
-set(RAFTKIT_PART_packages "package/(containers|on_bare_debian|way_.*|examples_of_0.[1-4].0|outside_(queue|sqlite|metastore|respkv))")
+set(RAFTKIT_PART_packages "package/(containers|on_bare_debian|way_.*|examples_of_0.[1-5].0|outside_(queue|sqlite|metastore|respkv|workq))")
 set(RAFTKIT_PART_fresh "property/.*_fresh")
 set(RAFTKIT_PART_seeds "property/(.*_model_large|.*_many.*)")
 

@@ -2,7 +2,7 @@
 # Builds programs that were written for a released version, unchanged, against today's installed library, and runs them.
 #
 # usage: released.sh BUILD-DIRECTORY SCRATCH-DIRECTORY PORT examples COMMIT
-#        released.sh BUILD-DIRECTORY SCRATCH-DIRECTORY PORT queue|sqlite|ledger|metastore|respkv SOURCE-DIRECTORY
+#        released.sh BUILD-DIRECTORY SCRATCH-DIRECTORY PORT queue|sqlite|ledger|metastore|respkv|workq SOURCE-DIRECTORY
 set -euo pipefail
 root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 rm -rf "$2" && mkdir -p "$2"
@@ -60,7 +60,7 @@ case $4 in
     build "$5"
     ctest --test-dir build --output-on-failure
     ;;
-  ledger | metastore | respkv) "$5/run.sh" "$PWD/installed" "$PWD/build" ;;
+  ledger | metastore | respkv | workq) "$5/run.sh" "$PWD/installed" "$PWD/build" ;;
   *) echo "released.sh: unknown program '$4'" >&2 && exit 2 ;;
 esac
 rm -r "$PWD"

@@ -45,7 +45,8 @@ foreach(version IN LISTS RAFTKIT_RELEASES)
              NEEDS released_${version} shards $<TARGET_NAME_IF_EXISTS:replicated_sql>)
   endif()
 endforeach()
-raftkit_test(cluster/outside_data NEEDS shards $<TARGET_NAME_IF_EXISTS:replicated_sql>
+raftkit_test(cluster/outside_data
+  NEEDS shards raftkit-ctl $<TARGET_NAME_IF_EXISTS:replicated_sql> $<TARGET_NAME_IF_EXISTS:sharded-word-count>
   COMMAND {shared}/released/check $<TARGET_FILE:kvstore>)
 set_tests_properties(cluster/outside_data PROPERTIES RUN_SERIAL ON)  # It chooses its own ports.
 scenario(auth_guards 300 --jobs 3 NEEDS go-programs)

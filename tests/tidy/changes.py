@@ -6,7 +6,7 @@ import subprocess
 
 # .ci/run has passed on this commit, without skipping a step. Move it forward whenever that holds for a later one: it keeps the
 # next runs short.
-CHECKED = "6afe0084"
+CHECKED = "33f4dee1"
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)
 
 
