@@ -5,7 +5,7 @@ endif()
 set(placement agent coordinator host_list local_calls placement plan plan_moves router site spread state_streams survey)
 list(TRANSFORM placement REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/placement/\\0.cpp")
 set(control cluster_view control listener local_socket local_socket_posix operation operation_group operation_host operation_member operations
-            protocol show status_page status_port table target)
+            own_metrics protocol show status_page status_port table target)
 list(TRANSFORM control REPLACE ".+" "control/\\0.cpp")
 raftkit_layer(assembly
   SOURCES admission.cpp advertised_urls.cpp backup_task.cpp data_directory.cpp first_start.cpp forced_cluster.cpp

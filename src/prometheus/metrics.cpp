@@ -49,15 +49,6 @@ auto& family_of(Builder builder, const MetricName& name, prometheus::Registry& r
 
 }  // namespace
 
-std::vector<double> doubling(double first, int count) {
-  std::vector<double> bounds;
-  for (; count > 0; --count) {
-    bounds.push_back(first);
-    first *= 2;
-  }
-  return bounds;
-}
-
 prometheus::Counter& Metrics::counter(const MetricName& name) {
   return family_of(prometheus::BuildCounter(), name, registry_).Add(labels_of(name));
 }

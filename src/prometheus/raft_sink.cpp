@@ -4,15 +4,12 @@
 
 #include "raftkit/prometheus.hpp"
 
+#include "base/metric_series.hpp"
 #include "prometheus/peer_sink.hpp"
 
 namespace raftkit {
 
 namespace {
-
-// From 0.1 ms to 13 s.
-constexpr double kShortestBucket = 0.0001;
-constexpr int kBuckets = 18;
 
 /// The figure that belongs to each metric, or null. Metrics are numbered from 0 on.
 template <class Figure, std::size_t Count>
@@ -37,8 +34,7 @@ class RaftSink final : public MetricsSink {
     for (const auto& [histogram, name] : names.histograms) {
       const auto bounds = names.bounds.find(histogram);
       histograms_.at(place(histogram)) = &metrics.histogram(
-          name,
-          bounds == names.bounds.end() ? doubling(kShortestBucket, kBuckets) : bounds->second);
+          name, bounds == names.bounds.end() ? base::latency_bounds() : bounds->second);
     }
   }
 
@@ -78,136 +74,7 @@ class RaftSink final : public MetricsSink {
   Figures<prometheus::Histogram, kHistogramMetrics.size()> histograms_{};
 };
 
-std::string help(CounterMetric counter) {
-  switch (counter) {
-    case CounterMetric::leader_changes:
-      return "Number of leader changes that this member has seen.";
-    case CounterMetric::proposals_failed:
-      return "Proposals submitted to this member that failed.";
-    case CounterMetric::proposals_committed:
-      return "Log entries that this member knows to be committed.";
-    case CounterMetric::proposals_applied:
-      return "Log entries that this member has applied.";
-    case CounterMetric::reads_failed:
-      return "Linearizable reads that failed.";
-    case CounterMetric::log_syncs:
-      return "Durable writes to the Raft log, each with one fsync.";
-    case CounterMetric::log_bytes:
-      return "Payload bytes passed to the Raft log.";
-    case CounterMetric::damage_found:
-      return "Times that a state, a snapshot or the log failed a check.";
-    case CounterMetric::repairs:
-      return "Completed repairs of a state, a snapshot or the log.";
-    case CounterMetric::comparisons:
-      return "Completed comparisons of the digests of the replicas.";
-    case CounterMetric::late_heartbeats:
-      return "Heartbeat ticks that ran more than one heartbeat interval late because this host is "
-             "too slow.";
-    case CounterMetric::messages_sent:
-      return "Messages sent to other members.";
-    case CounterMetric::messages_received:
-      return "Messages received from other members.";
-    case CounterMetric::snapshots_sent:
-      return "Snapshots sent to other members.";
-    case CounterMetric::snapshots_received:
-      return "Snapshots received from other members.";
-  }
-  return {};
-}
-
-std::string help(GaugeMetric gauge) {
-  switch (gauge) {
-    case GaugeMetric::has_leader:
-      return "1 if this member knows a leader, otherwise 0. On a host, the number of groups that "
-             "know one.";
-    case GaugeMetric::is_leader:
-      return "1 if this member is the leader, otherwise 0. On a host, the number of groups that it "
-             "leads.";
-    case GaugeMetric::term:
-      return "The current Raft term. On a host, the sum over its groups.";
-    case GaugeMetric::commit_index:
-      return "Index of the last log entry that this member knows to be committed. On a host, the "
-             "sum over its groups.";
-    case GaugeMetric::applied_index:
-      return "Index of the last log entry that this member has applied. On a host, the sum over "
-             "its groups.";
-    case GaugeMetric::proposals_pending:
-      return "Proposals submitted to this member that are waiting for their result.";
-    case GaugeMetric::repairing:
-      return "1 while this member is damaged and fetches the state of another. On a host, the "
-             "number of such groups.";
-    case GaugeMetric::suspended:
-      return "1 while this member serves nothing and waits for the command to repair it. On a "
-             "host, the number of such groups.";
-    case GaugeMetric::differing_peers:
-      return "The number of peers that this member ignores, because they have another history.";
-    case GaugeMetric::has_verdict:
-      return "1 while this member waits for a stored verdict to be lifted.";
-    case GaugeMetric::disputed:
-      return "1 if the replicas differ and no majority shows which are right. On a host, the "
-             "number of such groups.";
-    case GaugeMetric::relies_on_witness:
-      return "1 while this member leads and commits with a witness, so that new writes may be in "
-             "one site only. On a host, the number of such groups.";
-  }
-  return {};
-}
-
-std::string help(HostGaugeMetric gauge) {
-  switch (gauge) {
-    case HostGaugeMetric::groups:
-      return "Groups that run on this host.";
-    case HostGaugeMetric::leaders:
-      return "Groups that this host leads.";
-    case HostGaugeMetric::leaderless:
-      return "Groups whose leader this host does not know.";
-    case HostGaugeMetric::awake:
-      return "Groups on this host that are awake. The others use no CPU time.";
-    case HostGaugeMetric::waiting:
-      return "Groups on this host that wait for their turn to wake.";
-    case HostGaugeMetric::held_bytes:
-      return "Memory that holds the proposals and log entries of all groups, in bytes.";
-    case HostGaugeMetric::log_bytes:
-      return "Disk space that the shared log uses, without spare segments, in bytes.";
-    case HostGaugeMetric::holding_log:
-      return "Groups that keep the shared log above its size limit.";
-    case HostGaugeMetric::failed:
-      return "Stored replicas that have stopped with an error, or could not start.";
-  }
-  return {};
-}
-
-std::string help(HistogramMetric histogram) {
-  switch (histogram) {
-    case HistogramMetric::log_write:
-      return "Latency of a write to the Raft log, including fsync, in seconds.";
-    case HistogramMetric::apply:
-      return "Time that the state machine took to apply a batch of commands, in seconds.";
-    case HistogramMetric::snapshot_save:
-      return "Time taken to save a snapshot, in seconds.";
-  }
-  return {};
-}
-
 }  // namespace
-
-RaftMetricNames raft_metric_names(const std::string& prefix) {
-  const auto named = [&](auto metric, const char* suffix) {
-    return MetricName{prefix + "_raft_" + std::string(to_string(metric)) + suffix, help(metric)};
-  };
-  RaftMetricNames names;
-  for (const CounterMetric counter : kCounterMetrics)
-    names.counters[counter] = named(counter, "_total");
-  for (const GaugeMetric gauge : kGaugeMetrics)
-    names.gauges[gauge] = named(gauge, "");
-  for (const HistogramMetric histogram : kHistogramMetrics)
-    names.histograms[histogram] = named(histogram, "_seconds");
-  for (const HostGaugeMetric gauge : kHostGaugeMetrics)
-    names.host_gauges[gauge] = {prefix + "_raft_host_" + std::string(to_string(gauge)),
-                                help(gauge)};
-  names.peers = peer_metric_names(prefix + "_raft");
-  return names;
-}
 
 std::shared_ptr<MetricsSink> Metrics::make_sink(const RaftMetricNames& names) {
   return std::make_shared<RaftSink>(*this, names);

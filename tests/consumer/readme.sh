@@ -15,6 +15,10 @@ block cpp >example.cpp
 } >CMakeLists.txt
 cmake -G Ninja -B build "${@:3}"
 cmake --build build --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}"
+if nm --demangle build/example | grep prometheus::; then
+  echo "the example needs prometheus-cpp at run time, although it does not use raftkit::prometheus"
+  exit 1
+fi
 
 url() { echo "http://127.0.0.1:$((port + $1))"; }
 members=()

@@ -1,7 +1,7 @@
 #include "assembly/control/control.hpp"
 
 #include "assembly/control/local_socket.hpp"
-#include "base/default_metrics.hpp"
+#include "assembly/control/own_metrics.hpp"
 #include "base/no_throw.hpp"
 #include "base/thread_name_posix.hpp"
 
@@ -20,8 +20,7 @@ Result<void> Control::listen(const config::MemberOptions& member,
                              const std::shared_ptr<LogSink>& log,
                              std::shared_ptr<MetricsSink>& metrics) {
   if (member.listen_status_urls.empty()) return {};
-  if (metrics == nullptr && raftkit_make_default_metrics != nullptr)
-    raftkit_make_default_metrics(metrics);
+  if (metrics == nullptr) metrics = make_own_metrics();
   return port_.emplace(io_.get_executor()).listen(member, log);
 }
 

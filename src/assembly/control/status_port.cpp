@@ -96,9 +96,7 @@ HttpResponse StatusPort::answer(const std::string& path) {
   if (path == "/livez" || path == "/readyz") return probe(path);
   if (path == "/metrics") {
     const std::string text = target_.engine->metrics().prometheus_text();
-    return text.empty() ? response(404,
-                                   "the program keeps its metrics elsewhere, or does not link "
-                                   "raftkit::prometheus\n")
+    return text.empty() ? response(404, "the program keeps its metrics elsewhere\n")
                         : response(200, text, "text/plain; version=0.0.4");
   }
   if (path != "/status.json")
