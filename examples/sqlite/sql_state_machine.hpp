@@ -42,6 +42,7 @@ class SqlStateMachine final : public raftkit::StateMachine {
              raftkit::EntryId last,
              std::span<raftkit::Bytes> results) override;
   void async_sync(std::function<void(raftkit::Result<raftkit::Index>)> done) override;
+  [[nodiscard]] bool survives_full_disk() const override { return true; }
   raftkit::Result<std::unique_ptr<raftkit::SnapshotSource>> capture(
       const raftkit::SnapshotMeta& meta) override;
   raftkit::Result<std::unique_ptr<raftkit::SnapshotSink>> restore(

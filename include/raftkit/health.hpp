@@ -47,8 +47,8 @@ class StateDamaged : public std::runtime_error {
 
 /// StateMachine::apply() throws this when its disk is full. The replica then pauses: it refuses
 /// proposals, serves reads of what it has applied, and calls apply() again with the remaining
-/// commands after growing pauses. Any other call may throw it in place of returning
-/// Errc::out_of_space.
+/// commands after growing pauses. Any other call that has lost nothing may throw it too, and is
+/// repeated later.
 class DiskFull : public std::runtime_error {
  public:
   /// The first `applied` commands of the call have taken effect and have their results. The others

@@ -71,8 +71,10 @@ struct HostOptions {
   HealthOptions health = {};
   /// A host that owns its replicas starts one again this long after it has failed for a cause that
   /// may pass: state_machine_failed, io_error, out_of_space, overloaded, already_locked, timed_out
-  /// or unavailable. The pause doubles with each failure, up to 128 times this. 0: never.
-  std::chrono::milliseconds restart_pause{2'000};
+  /// or unavailable. The pause doubles with each failure, up to 128 times this. 0: never. A
+  /// restart calls the factory again, and applies the log to the new state machine. With
+  /// HostLaunchOptions::placement, the default is 2 s.
+  std::chrono::milliseconds restart_pause{0};
 
   /// Checks the options, and changes none.
   ///

@@ -38,7 +38,7 @@ class Pool;
 /// pool. Thread-safe.
 class RocksDbPool {
  public:
-  /// The size of the pool that a process's databases share unless they are given another one.
+  /// The size of the pool that bounds a process's databases unless they are given another one.
   static constexpr std::size_t kDefaultBytes = std::size_t{512} << 20;
 
   /// Makes a pool that limits the memory to `limit_bytes`, or to 16 MiB if that is more. The cache
@@ -66,8 +66,9 @@ struct RocksDbOptions {
   bool sessions = true;
   /// The versions of the application's commands, for rolling upgrades.
   CommandVersions versions = {};
-  /// The pool of the database. Without a value, it uses that of the process, but keeps a block
-  /// cache or a `write_buffer_manager` that the options name.
+  /// The pool of the database, whose cache replaces that of the options. Without a value, the
+  /// options decide how much memory a database takes, and the pool of the process only bounds the
+  /// sum of RocksDB's default caches and of the memtables. docs/rocksdb.md has the rules.
   std::optional<RocksDbPool> pool = {};
 };
 
@@ -82,6 +83,9 @@ struct RocksDbOptions {
 ///         return {};
 ///       }
 ///     };
+///
+/// A full disk only pauses the replica. A class that wraps the callback of async_sync() or the sink
+/// of restore() gets to see their errors, and must override survives_full_disk() to keep that so.
 ///
 /// Threads: as for StateMachine, except for database() and check().
 class RocksDbStateMachine : public StateMachine {
@@ -117,8 +121,11 @@ class RocksDbStateMachine : public StateMachine {
   static bool check(const rocksdb::Status& status);
 
   /// Calls apply_command() for the commands, and stores their writes together with the applied
-  /// index.
+  /// index. If the disk fills during the call, it waits for room. It throws std::runtime_error
+  /// instead if the node stops, or if it does not run on the node's apply thread.
   void apply(std::span<const Command> commands, EntryId last, std::span<Bytes> results) override;
+  /// Throws DiskFull while the database takes no more writes for lack of disk space.
+  void require_room_to_apply() override;
   /// Returns StateMachineKind::on_disk.
   [[nodiscard]] StateMachineKind kind() const override { return StateMachineKind::on_disk; }
   /// Returns the applied index that the database holds, or the error with which opening it failed.

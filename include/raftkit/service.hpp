@@ -21,16 +21,14 @@
 namespace raftkit {
 
 class Node;
-namespace assembly {
-class RunningService;
-}
-
 /// The calls on one group's replica in a Service.
 ///
 /// A call blocks and returns a Result. If its last argument is a callback, it returns at once, and
 /// the callback gets that Result. Callbacks run one at a time on a thread that does nothing else,
-/// so they may block and make blocking calls. They must not throw. On the threads of the protocol
-/// and of the state machines, a blocking call fails at once with invalid_argument.
+/// so they may block and make blocking calls. They must not throw. A blocking call fails at
+/// once with invalid_argument on the protocol's thread of the same Service, and inside the calls of
+/// its state machines. The function of a read may wait for another group, if the host has several
+/// apply threads.
 ///
 /// Each call has the errors of the call of Node that it names, and those of CallLimits. It fails
 /// with `stopped` while the replica is not running. That includes the time after the Service's
@@ -264,8 +262,8 @@ class Replica {
   /// Changes the priority in elections as Node::set_priority() does. It does not wait.
   [[nodiscard]] Result<void> set_priority(std::uint32_t priority) const;
 
-  /// Returns what the replica knows now, without waiting. Of a replica that has failed and is no
-  /// longer running, only `group`, `id` and `failure` are set, and the membership is empty.
+  /// Returns what the replica knows now, without waiting. If the replica has failed and is no
+  /// longer running, the error `stopped` names the cause, and Service::host_status() has more.
   [[nodiscard]] Result<NodeStatus> status() const;
 
   /// Returns the Node for a program that uses Asio, or null unless the replica is
@@ -281,11 +279,13 @@ class Replica {
   Replica(std::shared_ptr<assembly::RunningService> service, GroupId group)
       : service_(std::move(service)), group_(group) {}
 
+  [[nodiscard]] detail::Callee callee() const { return {service_.get(), group_}; }
+
   template <class Done, class T, class... Parameters, class... Arguments>
   [[nodiscard]] auto call(Done done,
                           void (Replica::*start)(detail::Answer<T>, Parameters...) const,
                           Arguments&&... arguments) const {
-    return detail::answer_to<T>(std::move(done), [&](detail::Answer<T> answer) {
+    return detail::answer_to<T>(callee(), std::move(done), [&](detail::Answer<T> answer) {
       (this->*start)(std::move(answer), std::forward<Arguments>(arguments)...);
     });
   }
@@ -301,7 +301,7 @@ class Replica {
       }
     };
     using Value = std::invoke_result_t<decltype(at), const Machine&, ReadPosition>;
-    return detail::answer_to<Value>(std::move(done), [&](detail::Answer<Value> answer) {
+    return detail::answer_to<Value>(callee(), std::move(done), [&](detail::Answer<Value> answer) {
       const auto value = std::make_shared<Result<Value>>(Errc::stopped);
       auto give = [value, to = std::move(answer.give)](const Result<void>& outcome) {
         outcome ? to(std::move(*value)) : to(outcome.error());
@@ -410,9 +410,10 @@ struct ServiceOptions {
   std::function<void(const Error&)> on_failure = {};
   /// The service calls this whenever Node::subscribe() would, for the replicas of all groups.
   std::function<void(const NodeStatus&)> on_status = {};
-  /// The options of the sessions that Replica::propose() opens.
-  SessionClientOptions sessions = {
-      .session = {.max_unanswered = 1024, .max_answer_bytes = 16 << 20}};
+  /// The options of the sessions that Replica::propose() opens. With PlacementOptions, commands
+  /// wait up to HostOptions::max_held_bytes instead of `max_waiting_bytes`, and the default of
+  /// `max_answer_bytes` is 16 MiB.
+  SessionClientOptions sessions = {.session = {.max_unanswered = 1024}, .max_waiting_bytes = {}};
 };
 
 /// A running member or host, which owns its threads. The calls that it inherits from Replica go to
@@ -451,18 +452,20 @@ class Service : public Replica {
   /// a member the error is not_supported. It waits for no other host, and takes no CallLimits.
   template <class Done = detail::Wait>
   [[nodiscard]] auto start_replica(GroupId group, ReplicaOptions options, Done done = {}) {
-    return detail::answer_to<void>(std::move(done), [&](detail::Answer<void> answer) {
-      begin_replica(std::move(answer), group, std::move(options));
-    });
+    return detail::answer_to<void>(
+        {service_.get(), group}, std::move(done), [&](detail::Answer<void> answer) {
+          begin_replica(std::move(answer), group, std::move(options));
+        });
   }
 
   /// Stops and erases a replica as Host::async_erase_group() does, and gives a Result<void>. On a
   /// member the error is not_supported.
   template <class Done = detail::Wait>
   [[nodiscard]] auto erase_replica(GroupId group, Done done = {}) {
-    return detail::answer_to<void>(std::move(done), [&](detail::Answer<void> answer) {
-      begin_erasure(std::move(answer), group);
-    });
+    return detail::answer_to<void>(
+        {service_.get(), group}, std::move(done), [&](detail::Answer<void> answer) {
+          begin_erasure(std::move(answer), group);
+        });
   }
 
   /// Moves all replicas off a host as Host::async_drain() does, and gives a Result<void>. On a
@@ -472,9 +475,10 @@ class Service : public Replica {
                            std::vector<Member> to,
                            const CallLimits& limits = {},
                            Done done = {}) {
-    return detail::answer_to<void>(std::move(done), [&](detail::Answer<void> answer) {
-      begin_drain(std::move(answer), limits, from, std::move(to));
-    });
+    return detail::answer_to<void>(
+        {service_.get()}, std::move(done), [&](detail::Answer<void> answer) {
+          begin_drain(std::move(answer), limits, from, std::move(to));
+        });
   }
 
   /// Returns the ID, the name and the peer URLs of this host or member. Other hosts need them to

@@ -18,6 +18,13 @@
 
 namespace raftkit {
 
+namespace assembly {
+class RunningService;
+}
+namespace runtime {
+class WaitingRoom;
+}
+
 /// An open session. Proposes through one node, whose state machine must be a SessionStateMachine,
 /// or use StoredSessions, on all members. What this node cannot take now, or may have taken, is
 /// proposed again under the same number until it is answered.
@@ -134,8 +141,8 @@ class Session {
   ///   unknown.
   /// - session_expired: The session has expired or was closed.
   /// - overloaded, at once: SessionOptions::max_unanswered sequence numbers are in use, counted
-  ///   from the oldest unanswered command. In a session that opens itself, further commands wait
-  ///   instead, up to 256 MiB.
+  ///   from the oldest unanswered command. SessionClientOptions::max_waiting_bytes lets further
+  ///   commands wait instead.
   /// - overloaded, after the last attempt: The node's queue stayed full, or other answers take up
   ///   SessionOptions::max_answer_bytes.
   /// - Those of Node::async_propose(), after the last attempt.
@@ -169,8 +176,13 @@ class Session {
   [[nodiscard]] SessionId id() const;
 
  private:
+  friend class assembly::RunningService;
   class Impl;
   explicit Session(std::shared_ptr<Impl> impl);
+  Session(Node& node,
+          std::shared_ptr<ClusterClock> clock,
+          const SessionClientOptions& options,
+          std::shared_ptr<runtime::WaitingRoom> room);
 
   [[nodiscard]] static boost::asio::any_io_executor executor_of(const Node& node);
   [[nodiscard]] static boost::asio::any_io_executor executor_of(const std::shared_ptr<Impl>& impl);

@@ -238,6 +238,10 @@ class SessionStateMachine final : public StateMachine {
   [[nodiscard]] std::shared_ptr<const void> pin_state_for_thread() const override {
     return machine_->pin_state_for_thread();
   }
+  /// Returns the answer of the wrapped state machine.
+  [[nodiscard]] bool survives_full_disk() const override { return machine_->survives_full_disk(); }
+  /// Asks the wrapped state machine.
+  void require_room_to_apply() override { machine_->require_room_to_apply(); }
 
  private:
   class Impl;
@@ -262,6 +266,10 @@ struct SessionClientOptions {
   /// see NodeOptions::request_timeout. A command that has its place in the log is not repeated in
   /// the same term, however slowly it reaches the other members.
   std::chrono::milliseconds retry_for{30'000};
+  /// In a session that opens itself, commands beyond SessionOptions::max_unanswered wait instead of
+  /// failing with `overloaded`, while they take less memory than this. In a Service, it counts for
+  /// all groups together. Without a value, it is 64 MiB if max_unanswered is 1024, and otherwise 0.
+  std::optional<std::size_t> max_waiting_bytes = 0;
 
   /// Checks the options, and changes none.
   ///

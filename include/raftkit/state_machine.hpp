@@ -64,8 +64,8 @@ enum class StateMachineKind : std::uint8_t {
 /// not_supported, and for a capture() and its source that serve Node::async_capture() or, on disk,
 /// a follower: only that call or that transfer fails. StateDamaged and Errc::damaged make the node
 /// fetch the state of another member instead: its next call is then restore(). A state machine that
-/// cannot open its data returns that error from applied_index(). DiskFull and Errc::out_of_space
-/// only postpone the work.
+/// cannot open its data returns that error from applied_index(). DiskFull only postpones the
+/// work, and so does Errc::out_of_space if survives_full_disk() says so.
 class StateMachine {
  public:
   virtual ~StateMachine() = default;
@@ -145,6 +145,15 @@ class StateMachine {
   [[nodiscard]] virtual Result<Bytes> answer_query(const Bytes& /*query*/) const {
     return Error(Errc::not_supported, "the state machine does not implement answer_query()");
   }
+
+  /// Return true if the state machine has lost nothing when async_sync(), capture(), restore() or
+  /// their sources and sinks fail with out_of_space. The node then repeats the work later, instead
+  /// of stopping. Threads: any.
+  [[nodiscard]] virtual bool survives_full_disk() const { return false; }
+
+  /// The node calls this before apply(). Throw DiskFull to pause the replica without interrupting a
+  /// call of apply().
+  virtual void require_room_to_apply() {}
 };
 
 /// Where a state machine may keep its data.
@@ -161,6 +170,8 @@ struct StateMachineHome {
   std::shared_ptr<ClusterClock> simulated_clock = nullptr;
   /// The log of the member or the host. It may be null.
   std::shared_ptr<LogSink> log_sink = nullptr;
+  /// The host has HostLaunchOptions::placement, so it may be given any number of groups.
+  bool is_placed = false;
 };
 
 /// Returns the empty state machine that every witness runs. Pass it wherever a witness has to name

@@ -205,7 +205,6 @@ Result<void> back_up_cluster(placement::Placement& cluster,
                              const std::string& directory,
                              const BackupOptions& options,
                              const std::stop_token& stop) {
-  if (auto allowed = detail::check_may_block(); !allowed) return allowed;
   storage::Disk& disk = options.disk == nullptr ? storage::posix_disk() : *options.disk;
   // The list must be the newest one, or a group could be left out.
   const Awaited<void> listed;

@@ -143,6 +143,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
 
     host_options_ = identity_and_timing(advertised_.urls);
     std::sort(host_options_.self.peer_urls.begin(), host_options_.self.peer_urls.end());
+    if (options_.placement) host_options_.restart_pause = placement::kRestartPause;
     if (auto tuned = tune(host_options_); !tuned) return tuned;
     if (has_own_identity(host_options_)) return host_options_.validate();
     return Error(Errc::invalid_option,
@@ -198,8 +199,12 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     parts.state_machine = [make = options_.state_machine,
                            member = options_.member,
                            disk = &disk_,
-                           sink = options_.log_sink](GroupId group, bool is_first_start) {
-      return make(group, {state_directory_of(member, group), is_first_start, disk, nullptr, sink});
+                           sink = options_.log_sink,
+                           is_placed = options_.placement.has_value()](GroupId group,
+                                                                       bool is_first_start) {
+      return make(
+          group,
+          {state_directory_of(member, group), is_first_start, disk, nullptr, sink, is_placed});
     };
     parts.tune_group = [tune = options_.tune_group,
                         member = options_.member,
@@ -224,7 +229,12 @@ GroupOptions HostInstance::group_options() const {
 }
 
 StateMachineHome HostInstance::home(GroupId group) const {
-  return {state_directory_of(member_, group), !host_->is_stored(group), disk_, nullptr, log_sink_};
+  return {state_directory_of(member_, group),
+          !host_->is_stored(group),
+          disk_,
+          nullptr,
+          log_sink_,
+          placement_ != nullptr};
 }
 
 Result<std::unique_ptr<HostInstance>> launch_host(boost::asio::any_io_executor executor,

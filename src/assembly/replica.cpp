@@ -111,7 +111,7 @@ Result<void> Replica::read_here(const CallLimits& limits, const Reader& look) co
   const HeldNode held = hold(*service_, group_);
   if (held.node == nullptr) return not_running(*service_, group_);
   if (&held.node->state_machine() == &witness_state_machine()) return Errc::is_witness;
-  auto caught_up = detail::answer_to<void>(detail::Wait{}, [&](Answer<void> answer) {
+  auto caught_up = detail::answer_to<void>(callee(), detail::Wait{}, [&](Answer<void> answer) {
     held.node->async_read_index(
         with_limits(limits, Answering<void>{service_.get(), held, std::move(answer)}));
   });
@@ -308,16 +308,9 @@ Result<void> Replica::set_priority(std::uint32_t priority) const {
 }
 
 Result<NodeStatus> Replica::status() const {
-  if (const HeldNode held = hold(*service_, group_); held.node != nullptr)
-    return held.node->status();
-  const auto failed = failure_of(*service_, group_);
-  if (!failed) return not_running(*service_, group_);
-  NodeStatus status;
-  status.id = failed->member;
-  status.group = group_;
-  status.membership = std::make_shared<const Membership>();
-  status.failure = failed->error;
-  return status;
+  const HeldNode held = hold(*service_, group_);
+  if (held.node == nullptr) return not_running(*service_, group_);
+  return held.node->status();
 }
 
 std::shared_ptr<Node> Replica::node() const {

@@ -9,9 +9,11 @@
 
 #include "raftkit/program.hpp"
 
-#include "base/own_thread.hpp"
 #include "base/thread_name_posix.hpp"
 #include "runtime/answers.hpp"
+#include "runtime/group.hpp"
+#include "runtime/group_manager.hpp"
+#include "runtime/session_commands.hpp"
 
 namespace raftkit::assembly {
 
@@ -32,6 +34,7 @@ class RunningService::Thread {
   ~Thread() { finish(); }
 
   [[nodiscard]] boost::asio::any_io_executor executor() { return io_.get_executor(); }
+  [[nodiscard]] bool is_current() { return io_.get_executor().running_in_this_thread(); }
 
   /// Runs the handlers that have been posted, and ends the thread.
   void finish() {
@@ -47,11 +50,10 @@ class RunningService::Thread {
 
 RunningService::RunningService(ServiceOptions options)
     : options_(std::move(options)),
+      room_(std::make_shared<runtime::WaitingRoom>(options_.sessions)),
       callbacks_(std::make_unique<Thread>("raft-callbacks")),
       answers_(std::make_unique<Thread>("raft-answers")),
-      network_(std::make_unique<Thread>("raft-network")) {
-  boost::asio::post(network_->executor(), [] { base::own_thread() = "raft-network"; });
-}
+      network_(std::make_unique<Thread>("raft-network")) {}
 
 RunningService::~RunningService() = default;
 
@@ -75,6 +77,10 @@ Result<void> RunningService::start(HostLaunchOptions options) {
   if (!options.state_machine)
     return Error(Errc::invalid_argument,
                  "a Service needs HostLaunchOptions::state_machine, which is not set");
+  SessionOptions& session = options_.sessions.session;
+  if (options.placement && !options_.sessions.max_waiting_bytes &&
+      session.max_answer_bytes == SessionOptions().max_answer_bytes)
+    session.max_answer_bytes = std::uint64_t{16} << 20;
   options.tune_group = [this, tune = std::move(options.tune_group)](GroupId group,
                                                                     NodeOptions& node) {
     if (tune) tune(group, node);
@@ -161,6 +167,15 @@ RunningService::Use RunningService::use() {
           }};
 }
 
+const char* RunningService::forbids_waiting(std::optional<GroupId> group) const {
+  if (network_->is_current()) return "on the thread raft-network";
+  runtime::Engine& engine = host_ ? runtime::GroupManager::of(host_->host()).engine()
+                                  : runtime::Group::of(member_->node()).engine();
+  return runtime::ApplyWorker::forbids_waiting(engine.apply_pool(), group)
+             ? "on the thread raftkit-apply"
+             : nullptr;
+}
+
 std::shared_ptr<Node> RunningService::find(GroupId group) const {
   if (host_) return host_->host().find(group);
   if (group != GroupId{0}) return nullptr;
@@ -177,7 +192,8 @@ std::shared_ptr<Session> RunningService::session(GroupId group, const std::share
   }
   OwnSession& own = sessions_[group];
   if (own.node.expired())
-    own = {node, std::make_shared<Session>(*node, std::move(clock), options_.sessions)};
+    own = {node,
+           std::make_shared<Session>(Session(*node, std::move(clock), options_.sessions, room_))};
   return own.session;
 }
 

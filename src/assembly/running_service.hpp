@@ -47,6 +47,8 @@ class RunningService {
     return host_ ? host_->placement_ : nullptr;
   }
   [[nodiscard]] const SessionClientOptions& session_options() const { return options_.sessions; }
+  /// Names the calling thread if it must not wait for `group`, and otherwise returns null.
+  [[nodiscard]] const char* forbids_waiting(std::optional<GroupId> group) const;
   [[nodiscard]] std::shared_ptr<Node> find(GroupId group) const;
   /// `node` is a result of find(). Returns null if its state machine has no sessions.
   [[nodiscard]] std::shared_ptr<Session> session(GroupId group, const std::shared_ptr<Node>& node);
@@ -65,6 +67,7 @@ class RunningService {
   void watch_host();
 
   ServiceOptions options_;  // Only the thread for callbacks uses the callbacks in it.
+  std::shared_ptr<runtime::WaitingRoom> room_;  // of all sessions
   std::optional<boost::asio::io_context> signals_;
   std::unique_ptr<Thread> callbacks_;
   std::unique_ptr<Thread> answers_;

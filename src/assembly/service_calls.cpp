@@ -3,14 +3,14 @@
 #include <algorithm>
 #include <string>
 
-#include "base/own_thread.hpp"
-
 namespace raftkit {
 
-Result<void> detail::check_may_block() {
-  if (base::own_thread() == nullptr) return {};
+Result<void> detail::Callee::check_may_block() const {
+  const auto use = service->use();
+  const char* const place = use == nullptr ? nullptr : service->forbids_waiting(group);
+  if (place == nullptr) return {};
   return Error(Errc::invalid_argument,
-               std::string("a blocking call on the thread ") + base::own_thread() +
+               std::string("a blocking call ") + place +
                    " could wait for that thread for ever: pass a callback, or call from a thread "
                    "of your own");
 }
@@ -74,19 +74,14 @@ HeldNode hold(RunningService& service, GroupId group) {
   return {use, use ? service.find(group) : nullptr};
 }
 
-std::optional<FailedReplica> failure_of(RunningService& service, GroupId group) {
-  const auto use = service.use();
-  if (use == nullptr || service.host() == nullptr) return std::nullopt;
-  const std::vector<FailedReplica> all = service.host()->host().status().failed;
-  const auto found = std::ranges::find(all, group, &FailedReplica::group);
-  return found == all.end() ? std::nullopt : std::optional(*found);
-}
-
 Error not_running(RunningService& service, GroupId group) {
-  const auto failed = failure_of(service, group);
-  return {Errc::stopped,
-          "no replica of group " + std::to_string(group.value) + " is running here" +
-              (failed ? ", because it has failed: " + failed->error.message() : "")};
+  std::string text = "no replica of group " + std::to_string(group.value) + " is running here";
+  if (const auto use = service.use(); use != nullptr && service.host() != nullptr) {
+    for (const FailedReplica& failed : service.host()->host().status().failed) {
+      if (failed.group == group) text += ", because it has failed: " + failed.error.message();
+    }
+  }
+  return {Errc::stopped, text};
 }
 
 Error explain(error_code code, const Node* node) {

@@ -15,8 +15,6 @@ struct HeldNode {
 };
 
 [[nodiscard]] HeldNode hold(RunningService& service, GroupId group);
-/// Returns the host's record of a replica that has failed.
-[[nodiscard]] std::optional<FailedReplica> failure_of(RunningService& service, GroupId group);
 [[nodiscard]] Error not_running(RunningService& service, GroupId group);
 /// Adds the cause and the remedy to the code that a call of `node` has returned. `node` may be
 /// null.

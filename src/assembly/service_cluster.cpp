@@ -40,10 +40,12 @@ Result<void> change_list(assembly::RunningService& service,
   if (use == nullptr) return Errc::stopped;
   placement::Placement* cluster = service.cluster();
   if (cluster == nullptr) return not_placed();
-  return detail::answer_to<void>(detail::Wait{}, [&](const detail::Answer<void>& answer) {
-    cluster->change(
-        change, {with_limits(limits, answer.give), cluster->executor(), detail::Effect::unknown});
-  });
+  return detail::answer_to<void>(
+      {&service}, detail::Wait{}, [&](const detail::Answer<void>& answer) {
+        cluster->change(
+            change,
+            {with_limits(limits, answer.give), cluster->executor(), detail::Effect::unknown});
+      });
 }
 
 }  // namespace
@@ -128,8 +130,9 @@ Result<void> Service::backup_cluster(const std::string& directory, const BackupO
   const auto use = service_->use();
   if (use == nullptr) return Errc::stopped;
   placement::Placement* cluster = service_->cluster();
-  return cluster == nullptr ? not_placed()
-                            : assembly::back_up_cluster(*cluster, directory, options);
+  if (cluster == nullptr) return not_placed();
+  if (auto allowed = detail::Callee{service_.get()}.check_may_block(); !allowed) return allowed;
+  return assembly::back_up_cluster(*cluster, directory, options);
 }
 
 }  // namespace raftkit

@@ -15,7 +15,6 @@
 
 #include "raftkit/result.hpp"
 
-#include "base/own_thread.hpp"
 #include "base/scheduler.hpp"
 #include "base/thread_name_posix.hpp"
 
@@ -41,10 +40,7 @@ class Worker {
       : work_(std::move(work)), spin_(spin), scheduler_(scheduler), task_(task) {
     if (scheduler_ != nullptr) return;
     try {
-      thread_ = std::thread([this, name] {
-        own_thread() = name;
-        run();
-      });
+      thread_ = std::thread([this] { run(); });
       set_thread_name(thread_, name);
     } catch (const std::system_error& error) {
       started_ = Error(Errc::overloaded, std::string("cannot start a thread: ") + error.what());

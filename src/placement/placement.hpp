@@ -10,6 +10,9 @@
 
 namespace raftkit::placement {
 
+/// The default of HostOptions::restart_pause on a host with a placement.
+inline constexpr std::chrono::milliseconds kRestartPause{2'000};
+
 /// The host's GroupManager owns it. Owner: the engine's strand, except for the public methods,
 /// which any thread may call while the host exists.
 class Placement final : public runtime::HostLayer {

@@ -115,7 +115,7 @@ void Router::propose(GroupId group,
     runtime::SessionLink link{
         site_.engine.executor(), site_.engine.strand(), std::make_shared<Route>(*this, group)};
     session = std::make_shared<runtime::SessionCommands>(
-        std::make_shared<runtime::SessionLink>(link), options, SessionId{0});
+        std::make_shared<runtime::SessionLink>(link), options, SessionId{0}, room_);
   }
   session->propose(*std::move(admitted), std::move(done));
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <limits>
 
 #include "placement/local_calls.hpp"
 #include "runtime/session_commands.hpp"
@@ -59,6 +60,9 @@ class Router {
   std::multimap<std::uint64_t, base::UniqueFunction<void()>> timers_;
   std::shared_ptr<std::atomic<std::size_t>> held_bytes_ =
       std::make_shared<std::atomic<std::size_t>>();
+  // admit() is the only bound.
+  std::shared_ptr<runtime::WaitingRoom> room_ =
+      std::make_shared<runtime::WaitingRoom>(std::numeric_limits<std::size_t>::max());
   bool is_closed_ = false;
 };
 

@@ -33,9 +33,6 @@ Memtables::Memtables(std::shared_ptr<Pool> pool,
           std::min(smallest_write_buffer(database_->settings()), pool_->memtable_limit_) / 4),
       applied_(applied),
       sealed_up_to_(applied) {
-  // RocksDB has one thread of each kind for all databases, which one long job would take.
-  for (const auto kind : {rocksdb::Env::HIGH, rocksdb::Env::LOW})
-    database_->db->GetEnv()->IncBackgroundThreadsIfNeeded(2, kind);
   {
     const Lock lock(pool_->mutex_);
     pool_->add(*this);
@@ -74,6 +71,15 @@ std::size_t Memtables::limit() const {
   return std::min<std::uint64_t>(pool_->memtable_limit_, free_bytes_ / 4 + kMebibyte);
 }
 
+/// Only a write shows whether RocksDB's error is one that stops all writes.
+Result<void> Memtables::check_takes_writes() {
+  Lock lock(pool_->mutex_);
+  if (health_ || pool_->all_bytes_ > pool_->memtable_limit_) return health_;
+  pool_->has_changed_.wait(lock, [this] { return !is_busy_; });
+  rocksdb::WriteBatch empty;
+  return alone(lock, [&] { return database_->write(empty); });
+}
+
 Result<void> Memtables::write(rocksdb::WriteBatch& batch, Index applied) {
   constexpr std::size_t bytes_per_row = 32;
   const std::size_t bytes = batch.GetDataSize() + batch.Count() * bytes_per_row;
@@ -89,7 +95,6 @@ Result<void> Memtables::write(rocksdb::WriteBatch& batch, Index applied) {
     return !is_busy_ && !(is_held_ && open_bytes_ + bytes > most_held_bytes_) &&
            !(pool_->all_bytes_ > limit() && pool_->is_flushing());
   });
-  if (!health_ && pool_->all_bytes_ > pool_->memtable_limit_) return health_;
   if (auto written = alone(lock, [&] { return database_->write(batch); }); !written) {
     if (written.error() == Errc::out_of_space) health_ = written;
     pool_->schedule(*this);

@@ -32,6 +32,8 @@ class Memtables final : private OpenDatabase::Observer {
   Memtables& operator=(Memtables&&) = delete;
   ~Memtables() override;
 
+  /// Fails if the database cannot flush, and either RocksDB or the pool takes nothing more.
+  [[nodiscard]] Result<void> check_takes_writes();
   /// Waits while the pool is full and a flush is running. After out_of_space, nothing was written.
   [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch, Index applied);
   /// Makes all writes so far durable.

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <map>
 
-#include "base/own_thread.hpp"
 #include "base/thread_name_posix.hpp"
 #include "rocks/memtables.hpp"
 
@@ -18,28 +17,81 @@ std::size_t RocksDbPool::used_bytes() const {
 
 namespace rocks {
 
-std::shared_ptr<Pool> Pool::with_limit(std::size_t bytes) {
-  const std::size_t share = std::max(bytes, std::size_t{16} << 20) / 8 * 3;
-  return std::make_shared<Pool>(share, rocksdb::NewLRUCache(share));
+namespace {
+
+/// Returns what the cache gets of a pool, and what the memtables get.
+constexpr std::size_t share_of(std::size_t pool_bytes) {
+  return pool_bytes / 8 * 3;
+}
+
+/// RocksDB would choose 64 shards, and drops a block that is larger than its shard.
+std::shared_ptr<rocksdb::Cache> make_cache(std::size_t bytes) {
+  constexpr int shard_bits = 4;
+  return rocksdb::NewLRUCache(bytes, shard_bits);
 }
 
 /// At seven eighths of its size, a manager flushes whichever database is written next, however
 /// small its memtables are. The pool stays below that.
-std::shared_ptr<Pool> Pool::of_process(const rocksdb::WriteBufferManager* manager) {
-  static std::mutex mutex;  // guards what follows
-  static std::map<const rocksdb::WriteBufferManager*, std::weak_ptr<Pool>> pools;
-  static std::weak_ptr<rocksdb::Cache> last_cache;
-  if (manager != nullptr && !manager->enabled()) manager = nullptr;
+std::size_t memtable_bytes_for(const RocksDbOptions& options) {
+  const auto& manager = options.database.write_buffer_manager;
+  if (manager != nullptr && manager->enabled()) return manager->buffer_size() / 4 * 3;
+  std::size_t bytes =
+      std::max(share_of(RocksDbPool::kDefaultBytes), options.database.db_write_buffer_size);
+  const auto make_room = [&bytes](const rocksdb::ColumnFamilyOptions& family) {
+    const auto buffers = static_cast<std::size_t>(std::max(family.max_write_buffer_number, 2));
+    bytes = std::max(bytes, buffers * family.write_buffer_size);
+  };
+  make_room(options.database);
+  for (const auto& family : options.families)
+    make_room(family.options);
+  return bytes;
+}
+
+}  // namespace
+
+std::shared_ptr<rocksdb::Cache> claim_cache_of_process(const std::shared_ptr<const void>& owner,
+                                                       std::size_t bytes) {
+  struct Shared {
+    std::mutex mutex;  // guards what follows
+    std::map<const void*, std::weak_ptr<rocksdb::Cache>> claims;
+    std::size_t claimed_bytes = 0;
+    std::shared_ptr<rocksdb::Cache> cache = make_cache(0);
+
+    void resize(std::size_t to) {
+      claimed_bytes = to;
+      cache->SetCapacity(std::min(to, share_of(RocksDbPool::kDefaultBytes)));
+    }
+  };
+  static const auto process = std::make_shared<Shared>();
+  const std::lock_guard lock(process->mutex);
+  std::erase_if(process->claims, [](const auto& each) { return each.second.expired(); });
+  if (auto claim = process->claims[owner.get()].lock()) return claim;
+  process->resize(process->claimed_bytes + bytes);
+  // The claim keeps its owner, whose address must not be used again meanwhile.
+  const auto release = [shared = process, owner, bytes](rocksdb::Cache* /*same*/) {
+    const std::lock_guard again(shared->mutex);
+    shared->resize(shared->claimed_bytes - bytes);
+  };
+  const std::shared_ptr<rocksdb::Cache> claim(process->cache.get(), release);
+  process->claims[owner.get()] = claim;
+  return claim;
+}
+
+std::shared_ptr<Pool> Pool::with_limit(std::size_t bytes) {
+  const std::size_t share = share_of(std::max(bytes, std::size_t{16} << 20));
+  return std::make_shared<Pool>(share, make_cache(share));
+}
+
+std::shared_ptr<Pool> Pool::of_process(const RocksDbOptions& options) {
+  static std::mutex mutex;  // guards pools
+  static std::map<std::pair<const void*, std::size_t>, std::weak_ptr<Pool>> pools;
+  const auto& manager = options.database.write_buffer_manager;
+  const std::size_t bytes = memtable_bytes_for(options);
   const std::lock_guard lock(mutex);
   std::erase_if(pools, [](const auto& each) { return each.second.expired(); });
-  if (auto pool = pools[manager].lock()) return pool;
-  const auto usual = with_limit(RocksDbPool::kDefaultBytes);
-  const auto cache = last_cache.lock();
-  auto pool = std::make_shared<Pool>(
-      manager == nullptr ? usual->memtable_limit_ : manager->buffer_size() / 4 * 3,
-      cache == nullptr ? usual->cache_ : cache);
-  pools[manager] = pool;
-  last_cache = pool->cache_;
+  auto& known = pools[{manager != nullptr && manager->enabled() ? manager.get() : nullptr, bytes}];
+  auto pool = known.lock();
+  if (pool == nullptr) known = pool = std::make_shared<Pool>(bytes, nullptr);
   return pool;
 }
 
@@ -60,10 +112,7 @@ std::size_t Pool::used_bytes() {
 
 void Pool::add(Memtables& member) {
   if (!thread_.joinable()) {
-    thread_ = std::thread([this] {
-      base::own_thread() = "raftkit-rocksdb";
-      run();
-    });
+    thread_ = std::thread([this] { run(); });
     base::set_thread_name(thread_, "raftkit-rocksdb");
   }
   members_.push_back(&member);

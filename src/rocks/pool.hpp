@@ -11,9 +11,16 @@
 #include <thread>
 #include <vector>
 
+#include "raftkit/rocksdb.hpp"
+
 namespace raftkit::rocks {
 
 class Memtables;
+
+/// Returns the block cache of the databases without a pool. It is larger by `bytes` for each owner
+/// that has a claim, up to its share of RocksDbPool::kDefaultBytes. `owner` may be null.
+[[nodiscard]] std::shared_ptr<rocksdb::Cache> claim_cache_of_process(
+    const std::shared_ptr<const void>& owner, std::size_t bytes);
 
 /// RocksDB's threads write the files. The pool's thread learns when they are done, and tells those
 /// who wait. Thread-safe.
@@ -28,8 +35,9 @@ class Pool {
   ~Pool();
 
   [[nodiscard]] static std::shared_ptr<Pool> with_limit(std::size_t bytes);
-  /// Returns the pool of the databases that name none and have this manager, which may be null.
-  [[nodiscard]] static std::shared_ptr<Pool> of_process(const rocksdb::WriteBufferManager* manager);
+  /// Returns the pool of the databases that name none and have the same limits for their memtables.
+  /// It has no cache.
+  [[nodiscard]] static std::shared_ptr<Pool> of_process(const RocksDbOptions& options);
 
   [[nodiscard]] const std::shared_ptr<rocksdb::Cache>& cache() const { return cache_; }
   [[nodiscard]] std::size_t used_bytes();

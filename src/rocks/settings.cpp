@@ -4,13 +4,17 @@
 #include <array>
 #include <cstdarg>
 #include <cstdio>
+#include <mutex>
 #include <rocksdb/comparator.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/options_util.h>
+#include <stdexcept>
 #include <system_error>
 
 #include "raftkit/log_sink.hpp"
+
+#include "rocks/pool.hpp"
 
 namespace raftkit::rocks {
 
@@ -83,10 +87,11 @@ std::string stored_option(const std::string& directory,
 
 using Tables = rocksdb::BlockBasedTableOptions;
 
-std::optional<Tables> tables_of(const rocksdb::ColumnFamilyOptions& family) {
-  const Tables* tables =
-      family.table_factory == nullptr ? nullptr : family.table_factory->GetOptions<Tables>();
-  return tables == nullptr ? std::nullopt : std::optional(*tables);
+/// The family must have block-based tables.
+const Tables& tables_of(const rocksdb::ColumnFamilyOptions& family) {
+  const auto* tables = family.table_factory->GetOptions<Tables>();
+  if (tables == nullptr) throw std::logic_error("RocksDB: the tables are not block-based");
+  return *tables;
 }
 
 /// Returns why a column family cannot be replicated, or null.
@@ -101,25 +106,27 @@ const char* objection_to(const rocksdb::ColumnFamilyOptions& family) {
   if (family.comparator->timestamp_size() > 0)
     return "a comparator with timestamps lets each member drop other versions, so put the time "
            "into the key";
-  if (!tables_of(family))
+  if (family.table_factory == nullptr || family.table_factory->GetOptions<Tables>() == nullptr)
     return "use a block-based table_factory, because snapshots and repairs rely on its checksums";
   return nullptr;
 }
 
 void turn_checksums_on(rocksdb::ColumnFamilyOptions& family) {
-  Tables tables = tables_of(family).value();
+  Tables tables = tables_of(family);
   if (tables.checksum != rocksdb::kNoChecksum) return;
   tables.checksum = rocksdb::kCRC32c;
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
 }
 
-/// Indexes and filters grow with the data, so they go into the cache, in small pieces.
-void share_cache(rocksdb::ColumnFamilyOptions& family,
-                 const std::shared_ptr<rocksdb::Cache>& cache) {
-  Tables tables = tables_of(family).value();
+/// Indexes and filters grow with the data, so they go into the cache, in small pieces. An older
+/// table has them in one piece, which each lookup would read again if the cache could drop it.
+void bound_by_cache(rocksdb::ColumnFamilyOptions& family,
+                    const std::shared_ptr<rocksdb::Cache>& cache) {
+  Tables tables = tables_of(family);
   tables.no_block_cache = false;
   tables.block_cache = cache;
   tables.cache_index_and_filter_blocks = true;
+  tables.metadata_cache_options.unpartitioned_pinning = rocksdb::PinningTier::kAll;
   if (tables.index_type == Tables::kBinarySearch) {
     tables.index_type = Tables::kTwoLevelIndexSearch;
     tables.partition_filters = tables.filter_policy != nullptr;
@@ -127,17 +134,27 @@ void share_cache(rocksdb::ColumnFamilyOptions& family,
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
 }
 
-/// Only its size tells the cache that RocksDB makes by itself from one of the application.
-bool has_default_cache(const rocksdb::ColumnFamilyOptions& family) {
-  static const std::size_t usual = tables_of({}).value().block_cache->GetCapacity();
-  const auto cache = tables_of(family).value().block_cache;
-  return cache != nullptr && cache->GetCapacity() == usual;
+/// RocksDB makes a cache for each table factory that has none, so many groups would have many. They
+/// share one instead, which is no larger than their sum. A cache stays if the program can tell.
+void share_default_cache(rocksdb::ColumnFamilyOptions& family, const StateMachineHome& home) {
+  static const std::size_t usual = tables_of({}).block_cache->GetCapacity();
+  const auto& own = tables_of(family).block_cache;
+  if (own == nullptr || own->GetCapacity() != usual) return;
+  if (home.is_placed) {
+    static const auto placed = std::make_shared<int>();
+    return bound_by_cache(family, claim_cache_of_process(placed, RocksDbPool::kDefaultBytes));
+  }
+  static std::mutex mutex;  // guards the count of references against the copy below
+  const std::lock_guard lock(mutex);
+  if (own.use_count() > 1) return;
+  Tables tables = tables_of(family);
+  tables.block_cache = claim_cache_of_process(family.table_factory, usual);
+  family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
 }
 
-/// The pool bounds the memtables, so a write need not wait for the flush of an earlier one.
-void fit_to_pool(rocksdb::ColumnFamilyOptions& family) {
+/// None of this takes more memory than the program has allowed.
+void let_pool_flush(rocksdb::ColumnFamilyOptions& family) {
   if (family.arena_block_size == 0) family.arena_block_size = std::size_t{64} << 10;
-  family.max_write_buffer_number = std::max(family.max_write_buffer_number, 16);
   family.min_write_buffer_number_to_merge = 1;
   family.max_write_buffer_size_to_maintain = 0;
   family.inplace_update_support = false;  // It would change what a digest is reading.
@@ -149,6 +166,9 @@ rocksdb::ColumnFamilyOptions own_family(const rocksdb::Options& given) {
   family.write_buffer_size = given.write_buffer_size;
   family.compression = rocksdb::kNoCompression;
   family.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(10));
+  Tables tables;
+  tables.block_cache = claim_cache_of_process(nullptr, std::size_t{1} << 20);
+  family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
   return family;
 }
 
@@ -212,13 +232,20 @@ Result<Settings> Settings::make(const RocksDbOptions& options,
                    "RocksDbOptions::families: the name \"" + family.name + "\" is taken");
     settings.families.push_back(family);
   }
+  const bool is_pooled = options.pool || home.is_placed;
+  // RocksDB has one thread of each kind for all databases, which one long job would take.
+  for (const auto kind : {rocksdb::Env::HIGH, rocksdb::Env::LOW}) {
+    if (is_pooled) given.env->IncBackgroundThreadsIfNeeded(2, kind);
+  }
   for (auto& [name, family] : settings.families) {
     if (const char* objection = objection_to(family))
       return Error(Errc::invalid_option,
                    "RocksDbOptions, column family \"" + name + "\": " + objection);
+    options.pool ? bound_by_cache(family, cache) : share_default_cache(family, home);
     turn_checksums_on(family);
-    if (options.pool || has_default_cache(family)) share_cache(family, cache);
-    fit_to_pool(family);
+    let_pool_flush(family);
+    // The pool bounds the memtables, so a write need not wait for the flush of an earlier one.
+    if (is_pooled) family.max_write_buffer_number = std::max(family.max_write_buffer_number, 16);
     // The simulator copies the files.
     if (given.disable_auto_compactions || home.simulated_clock != nullptr)
       family.disable_auto_compactions = true;

@@ -26,7 +26,7 @@ inline constexpr const char* kOwnFamily = "raftkit";
 
 /// The arguments of rocksdb::DB::Open().
 struct Settings {
-  /// Errors: invalid_option.
+  /// `cache` is that of RocksDbOptions::pool. Errors: invalid_option.
   [[nodiscard]] static Result<Settings> make(const RocksDbOptions& options,
                                              const StateMachineHome& home,
                                              const std::shared_ptr<rocksdb::Cache>& cache);

@@ -6,6 +6,7 @@
 #include "raftkit/file_snapshot.hpp"
 #include "raftkit/rocksdb.hpp"
 
+#include "base/full_disk.hpp"
 #include "rocks/sources.hpp"
 #include "rocks/view.hpp"
 
@@ -20,6 +21,18 @@ void throw_on_error(const Result<void>& result) {
   if (result.error() == Errc::damaged) throw StateDamaged(result.error().message());
   throw std::runtime_error(result.error().message());
 }
+
+class DatabaseSink final : public base::RepeatableSink {
+ public:
+  explicit DatabaseSink(std::unique_ptr<SnapshotSink> files) : files_(std::move(files)) {}
+
+  Result<void> write(std::span<const std::byte> bytes) override { return files_->write(bytes); }
+  Result<void> commit() override { return files_->commit(); }
+  Result<bool> take_over(SnapshotSource& source) override { return files_->take_over(source); }
+
+ private:
+  std::unique_ptr<SnapshotSink> files_;
+};
 
 struct Pin {
   const RocksDbStateMachine* machine = nullptr;
@@ -42,19 +55,11 @@ template bool
 detail::build_raftkit_with_this_rocksdb_release<ROCKSDB_MAJOR, ROCKSDB_MINOR>() noexcept;
 
 struct RocksDbStateMachine::Impl {
-  /// A command that was carried out, and whose write has found no disk space.
-  struct Unwritten {
-    rocksdb::WriteBatch batch;
-    Index index;
-    Bytes result;
-  };
-
   Impl(const StateMachineHome& home, RocksDbOptions given)
       : options(std::move(given)),
         is_simulated(home.simulated_clock != nullptr),
         disk(home.disk == nullptr ? storage::posix_disk() : *home.disk),
-        pool(options.pool ? options.pool->pool_
-                          : rocks::Pool::of_process(options.database.write_buffer_manager.get())),
+        pool(options.pool ? options.pool->pool_ : rocks::Pool::of_process(options)),
         settings(rocks::Settings::make(options, home, pool->cache())),
         clock(is_simulated ? home.simulated_clock : make_cluster_clock()),
         sessions(clock),
@@ -106,19 +111,23 @@ struct RocksDbStateMachine::Impl {
     return applied ? Result<void>() : applied.error();
   }
 
-  /// Writes the effects of the command at `position` of a call of apply().
-  void write(rocksdb::WriteBatch& batch,
-             Index index,
-             std::span<Bytes> results,
-             std::size_t position) {
-    const auto written = memtables->write(batch, index);
-    if (!written && written.error() == Errc::out_of_space) {
-      if (!results.empty())
-        unwritten = std::make_unique<Unwritten>(Unwritten{batch, index, results[position]});
-      throw DiskFull(written.error().message(), position);
-    }
-    throw_on_error(written);
+  /// Repeats `step` while it lacks disk space. An exception would pass through the program's own
+  /// apply(), which may not expect to be called again.
+  template <class Step>
+  void with_room(const Step& step) const {
+    base::StateCaller* const caller = is_simulated ? nullptr : base::StateCaller::current();
+    Result<void> done = step();
+    while (!done && done.error() == Errc::out_of_space && caller != nullptr &&
+           caller->wait_for_room(done.error()))
+      done = step();
+    throw_on_error(done);
+  }
+
+  void write(Batch& batch, Index index, const SessionRecords& records = {}) {
+    throw_on_error(database->complete(*batch.GetWriteBatch(), index, records));
+    with_room([&] { return memtables->write(*batch.GetWriteBatch(), index); });
     applied = index;
+    batch.Clear();
   }
 
   RocksDbOptions options;
@@ -133,7 +142,6 @@ struct RocksDbStateMachine::Impl {
   std::mutex mutex;                  // guards `database` against readers on other threads
   std::shared_ptr<OpenDatabase> database;
   std::unique_ptr<rocks::Memtables> memtables;
-  std::unique_ptr<Unwritten> unwritten;
   bool are_filters_started = false;
 };
 
@@ -176,6 +184,8 @@ void RocksDbStateMachine::apply(std::span<const Command> commands,
                                 EntryId last,
                                 std::span<Bytes> results) {
   if (!impl_->applied) throw_on_error(impl_->applied.error());
+  // A state machine that wraps this one may not pass require_room_to_apply() on.
+  impl_->with_room([this] { return impl_->memtables->check_takes_writes(); });
   const OpenDatabase& open = *impl_->database;
   if (!impl_->are_filters_started) impl_->are_filters_started = open.start_filters().has_value();
   Batch batch(impl_->options.database.comparator, 0, /*overwrite_key=*/true);
@@ -183,11 +193,6 @@ void RocksDbStateMachine::apply(std::span<const Command> commands,
     return apply_command(command, open, batch);
   };
   for (std::size_t i = 0; i < commands.size(); ++i) {
-    if (const auto earlier = std::move(impl_->unwritten)) {
-      results[i] = earlier->result;
-      impl_->write(earlier->batch, earlier->index, results, i);
-      continue;
-    }
     SessionRecords records;
     try {
       if (impl_->options.sessions) {
@@ -199,14 +204,14 @@ void RocksDbStateMachine::apply(std::span<const Command> commands,
       throw_on_error(open.load(*impl_->applied, impl_->sessions));
       throw DiskFull(full.what(), i);
     }
-    const Index index = i + 1 == commands.size() ? last.index : commands[i].id.index;
-    throw_on_error(open.complete(*batch.GetWriteBatch(), index, records));
-    impl_->write(*batch.GetWriteBatch(), index, results, i);
-    batch.Clear();
+    impl_->write(batch, i + 1 == commands.size() ? last.index : commands[i].id.index, records);
   }
-  if (*impl_->applied == last.index) return;
-  throw_on_error(open.complete(*batch.GetWriteBatch(), last.index));
-  impl_->write(*batch.GetWriteBatch(), last.index, {}, commands.size());
+  if (*impl_->applied != last.index) impl_->write(batch, last.index);
+}
+
+void RocksDbStateMachine::require_room_to_apply() {
+  const auto room = impl_->applied ? impl_->memtables->check_takes_writes() : Result<void>();
+  if (!room && room.error() == Errc::out_of_space) throw DiskFull(room.error().message());
 }
 
 Result<Index> RocksDbStateMachine::applied_index() {
@@ -214,6 +219,7 @@ Result<Index> RocksDbStateMachine::applied_index() {
 }
 
 void RocksDbStateMachine::async_sync(std::function<void(Result<Index>)> done) {
+  if (auto* direct = done.target<base::SyncCallback>()) direct->survives_full_disk = true;
   if (!impl_->applied) return done(impl_->applied);
   if (!impl_->is_simulated) return impl_->memtables->sync(std::move(done));
   Result<Index> durable = Errc::stopped;
@@ -237,9 +243,10 @@ Result<std::unique_ptr<SnapshotSink>> RocksDbStateMachine::restore(const Snapsho
   if (!impl_->snapshots) return impl_->snapshots.error();
   // A sync must not be answered for a state that is gone.
   if (impl_->memtables != nullptr) impl_->memtables->settle();
-  return impl_->snapshots->restore([this, index = meta.last.index](const std::string& path) {
+  auto sink = impl_->snapshots->restore([this, index = meta.last.index](const std::string& path) {
     return impl_->install(path, index);
   });
+  return std::make_unique<DatabaseSink>(std::move(sink));
 }
 
 CommandVersions RocksDbStateMachine::command_versions() const {

@@ -45,6 +45,8 @@ class ApplyPool {
     Lane& operator=(Lane&&) = delete;
     virtual ~Lane() = default;
 
+    [[nodiscard]] GroupId group() const { return group_; }
+
    private:
     friend class ApplyPool;
     enum class State : std::uint8_t { idle, ready, running };
@@ -68,6 +70,8 @@ class ApplyPool {
 
   /// Errors: overloaded: there is no thread to be had.
   [[nodiscard]] Result<void> started() const;
+  /// Returns the number of threads, without the spares.
+  [[nodiscard]] std::size_t width() const { return width_; }
 
   /// Queues a job, which may wait for wake(). A closed lane drops it.
   void add(Lane& lane, Job job);

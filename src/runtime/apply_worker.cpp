@@ -56,7 +56,19 @@ ApplyWorker::ApplyWorker(ApplyPool& pool,
       reports_(reports),
       saved_(std::make_shared<SavedReport>(reports, metrics)) {}
 
+void ApplyWorker::apply_here(driver::ApplyBatch batch) {
+  wait_ = Wait::forbidden;
+  pool_.run_here(*this, std::move(batch));
+}
+
+bool ApplyWorker::forbids_waiting(const ApplyPool& pool, std::optional<GroupId> group) {
+  const auto* caller = static_cast<const ApplyWorker*>(current());
+  if (caller == nullptr || &caller->pool_ != &pool) return false;
+  return !caller->is_reading_ || !group || *group == caller->group() || pool.width() == 1;
+}
+
 void ApplyWorker::stop() {
+  forbid_waits();
   pool_.close(*this);
   saved_->close();
   scans_.clear();
@@ -71,6 +83,7 @@ void ApplyWorker::step_scan(std::size_t bytes, std::function<void()> again) {
 }
 
 void ApplyWorker::when_drained(std::function<void()> done) {
+  forbid_waits();
   // The last owner calls `done`, whether the job has run or was dropped.
   std::shared_ptr<void> call(nullptr, [done = std::move(done)](void*) { done(); });
   pool_.add(*this, [this, call = std::move(call)]() mutable {
@@ -80,6 +93,8 @@ void ApplyWorker::when_drained(std::function<void()> done) {
 }
 
 void ApplyWorker::work(std::vector<ApplyPool::Job>& jobs) {
+  StateCaller* const outer = current();
+  current() = this;
   for (auto next = jobs.begin(); next != jobs.end();) {
     ApplyPool::Job& job = *next++;
     if (auto* function = std::get_if<std::function<void()>>(&job)) {
@@ -95,6 +110,8 @@ void ApplyWorker::work(std::vector<ApplyPool::Job>& jobs) {
       apply_now(*batch);
     }
   }
+  current() = outer;
+  if (pause_ == nullptr && std::exchange(lacks_room_, false)) reports_.on_room({});
 }
 
 void ApplyWorker::apply_now(driver::ApplyBatch& batch) {
@@ -104,6 +121,7 @@ void ApplyWorker::apply_now(driver::ApplyBatch& batch) {
   if (state_) {
     std::size_t before_full = 0;
     const auto applied = base::no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
+      state_machine_.require_room_to_apply();
       try {
         state_machine_.apply(batch.commands, batch.last, batch.results);
       } catch (const DiskFull& full) {
@@ -131,13 +149,28 @@ void ApplyWorker::apply_now(driver::ApplyBatch& batch) {
 void ApplyWorker::pause(const Error& cause, ApplyPool::Job job) {
   pause_ = std::make_unique<Pause>(Pause{cause});
   pause_->jobs.push_back(std::move(job));
+  lacks_room_ = true;
   reports_.on_room(cause);
 }
 
+bool ApplyWorker::wait_for_room(const Error& cause) {
+  if (Wait none = Wait::none; !wait_.compare_exchange_strong(none, Wait::waiting)) return false;
+  lacks_room_ = true;
+  reports_.on_room(cause);
+  wait_.wait(Wait::waiting);
+  return wait_ == Wait::none;
+}
+
+void ApplyWorker::forbid_waits() {
+  wait_ = Wait::forbidden;
+  wait_.notify_one();
+}
+
 void ApplyWorker::resume() {
+  if (Wait waiting = Wait::waiting; wait_.compare_exchange_strong(waiting, Wait::none))
+    return wait_.notify_one();
   pool_.add(*this, [this] {
-    work(std::exchange(pause_, nullptr)->jobs);
-    if (pause_ == nullptr) reports_.on_room({});
+    if (pause_ != nullptr) work(std::exchange(pause_, nullptr)->jobs);
   });
 }
 

@@ -13,6 +13,7 @@
 #include "raftkit/snapshot.hpp"
 #include "raftkit/state_machine.hpp"
 
+#include "base/full_disk.hpp"
 #include "driver/log/snapshot_steps.hpp"
 #include "runtime/apply_pool.hpp"
 #include "runtime/scans.hpp"
@@ -21,7 +22,7 @@ namespace raftkit::runtime {
 
 /// Gives the state machine its jobs in order, and writes snapshot files beside it. Jobs may wait
 /// for ApplyPool::wake(). Thread-safe.
-class ApplyWorker final : private ApplyPool::Lane {
+class ApplyWorker final : private ApplyPool::Lane, private base::StateCaller {
  public:
   /// Called on the thread that did the work.
   class Reports : public base::Interface {
@@ -50,7 +51,7 @@ class ApplyWorker final : private ApplyPool::Lane {
 
   void apply(driver::ApplyBatch batch) { pool_.add(*this, std::move(batch)); }
   /// On the caller's thread, unless the worker has something to do first.
-  void apply_here(driver::ApplyBatch batch) { pool_.run_here(*this, std::move(batch)); }
+  void apply_here(driver::ApplyBatch batch);
   /// For a repair, `then` takes the outcome in place of the usual report, and returns the final
   /// one.
   void restore(SnapshotMeta snapshot, std::function<Result<void>(Result<void>)> then = {});
@@ -68,7 +69,9 @@ class ApplyWorker final : private ApplyPool::Lane {
   /// `paused_at` is then its applied index.
   void read(std::function<void(const Result<void>&, std::optional<Index> paused_at)> read) {
     pool_.add(*this, [this, read = std::move(read)] {
+      is_reading_ = true;
       read(state_, pause_ == nullptr ? std::nullopt : std::optional(applied_));
+      is_reading_ = false;
     });
   }
   /// Repeats the jobs that have found no disk space. Call it once for each error of on_room().
@@ -87,6 +90,10 @@ class ApplyWorker final : private ApplyPool::Lane {
   void when_drained(std::function<void()> done);
   /// Waits for what is running, and drops the rest. Nothing is reported afterwards.
   void stop();
+
+  /// Returns whether the calling thread must not wait for `group` in `pool`, or without a value for
+  /// any group there. Only a caller's read may wait, for a group that another thread can serve.
+  [[nodiscard]] static bool forbids_waiting(const ApplyPool& pool, std::optional<GroupId> group);
 
  private:
   /// A state machine may complete its sync on any thread, also when the node is gone: then nobody
@@ -122,8 +129,13 @@ class ApplyWorker final : private ApplyPool::Lane {
     std::vector<ApplyPool::Job> jobs = {};
   };
 
+  /// Whether a call of the state machine waits for disk space.
+  enum class Wait : int { none, waiting, forbidden };
+
   [[nodiscard]] Result<void> state() const { return pause_ == nullptr ? state_ : pause_->cause; }
   void pause(const Error& cause, ApplyPool::Job job);
+  [[nodiscard]] bool wait_for_room(const Error& cause) override;
+  void forbid_waits();
   [[nodiscard]] ApplyPool::Restore restore_job(SnapshotMeta snapshot,
                                                std::function<Result<void>(Result<void>)> then);
   void work(std::vector<ApplyPool::Job>& jobs) override;
@@ -139,11 +151,14 @@ class ApplyWorker final : private ApplyPool::Lane {
   std::shared_ptr<SavedReport> saved_;
   Scans scans_;
   std::atomic<std::uint64_t> saved_bytes_ = 0;
+  std::atomic<Wait> wait_ = Wait::none;
   /// The first failure; used by the thread that runs the lane. A state machine that has missed a
   /// command must not apply the next one, and a snapshot of its state would be wrong.
   Result<void> state_;
-  std::unique_ptr<Pause> pause_;  // used by the same thread, as is the next one
+  std::unique_ptr<Pause> pause_;  // used by the same thread, as are the next ones
   Index applied_;
+  bool lacks_room_ = false;  // as last reported
+  bool is_reading_ = false;
 };
 
 }  // namespace raftkit::runtime

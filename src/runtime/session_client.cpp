@@ -50,8 +50,16 @@ Session::Session(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Session::Session(Node& node,
                  std::shared_ptr<ClusterClock> clock,
                  const SessionClientOptions& options)
-    : impl_(std::make_shared<Impl>(
-          link_to(node.executor(), node.impl_, std::move(clock)), options, SessionId{0})) {}
+    : Session(node, std::move(clock), options, std::make_shared<runtime::WaitingRoom>(options)) {}
+
+Session::Session(Node& node,
+                 std::shared_ptr<ClusterClock> clock,
+                 const SessionClientOptions& options,
+                 std::shared_ptr<runtime::WaitingRoom> room)
+    : impl_(std::make_shared<Impl>(link_to(node.executor(), node.impl_, std::move(clock)),
+                                   options,
+                                   SessionId{0},
+                                   std::move(room))) {}
 
 SessionId Session::id() const {
   return impl_->id();

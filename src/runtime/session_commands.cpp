@@ -14,10 +14,24 @@ bool has_ended(const SessionRoute::Done& done) {
 
 }  // namespace
 
+/// A program that has chosen a lower max_unanswered relies on it as a bound.
+WaitingRoom::WaitingRoom(const SessionClientOptions& options)
+    : limit_bytes_(options.max_waiting_bytes.value_or(
+          options.session.max_unanswered == 1024 ? std::size_t{64} << 20 : 0)) {}
+
+std::shared_ptr<void> WaitingRoom::take_place(const Bytes& command) {
+  constexpr std::size_t bytes_per_call = 512;
+  const std::size_t bytes = command.size() + bytes_per_call;
+  if (used_bytes_ >= limit_bytes_) return nullptr;
+  used_bytes_ += bytes;
+  return {this, [self = shared_from_this(), bytes](void*) { self->used_bytes_ -= bytes; }};
+}
+
 SessionCommands::SessionCommands(std::shared_ptr<SessionLink> link,
                                  const SessionClientOptions& options,
-                                 SessionId id)
-    : link_(std::move(link)), options_(options), id_(id) {
+                                 SessionId id,
+                                 std::shared_ptr<WaitingRoom> room)
+    : link_(std::move(link)), options_(options), id_(id), room_(std::move(room)) {
   if (!opens_itself()) open_ = std::make_shared<Numbers>(Numbers{id});
 }
 
@@ -33,23 +47,26 @@ void SessionCommands::propose(Bytes command, SessionRoute::Done done) {
                       if (self->opens_itself() &&
                           self->now() > self->link_->last_use + self->options_.session.timeout / 2)
                         self->open_.reset();
-                      if (!self->is_over_ && self->is_full()) {
-                        request.done(Errc::overloaded, {});
-                      } else {
-                        self->enqueue(std::move(request));
-                      }
+                      self->admit(std::move(request));
                       self->send_waiting();
                     });
 }
 
-/// A session that opens itself serves a whole process, so only the memory bounds its callers.
-bool SessionCommands::is_full() const {
-  constexpr std::size_t most_bytes = std::size_t{256} << 20;
-  constexpr std::size_t bytes_per_call = 512;
+void SessionCommands::admit(Request request) {
+  if (!is_over_ && is_full()) {
+    if (room_ != nullptr) request.place = room_->take_place(request.command);
+    if (request.place == nullptr) return request.done(Errc::overloaded, {});
+  }
+  waiting_.push_back(std::move(request));
+}
+
+bool SessionCommands::is_full() {
   const std::size_t window = options_.session.max_unanswered;
-  if (!opens_itself()) return open_->next - open_->first_unanswered() + waiting_.size() >= window;
-  return waiting_.size() >= window &&
-         waiting_bytes_ + waiting_.size() * bytes_per_call >= most_bytes;
+  const std::size_t sent = open_ == nullptr ? 0 : open_->next - open_->first_unanswered();
+  // Calls that have timed out must not keep others out.
+  if (sent + waiting_.size() == window)
+    std::erase_if(waiting_, [](const Request& each) { return has_ended(each.done); });
+  return sent + waiting_.size() >= window;
 }
 
 /// The bound on the commands keeps the node's own queue from refusing them.
@@ -63,15 +80,10 @@ bool SessionCommands::has_room(const Numbers& numbers,
                         ahead * request.command.size() < most_command_bytes);
 }
 
-void SessionCommands::enqueue(Request request) {
-  waiting_bytes_ += request.command.size();
-  waiting_.push_back(std::move(request));
-}
-
 SessionCommands::Request SessionCommands::take_waiting() {
   Request request = std::move(waiting_.front());
   waiting_.pop_front();
-  waiting_bytes_ -= request.command.size();
+  request.place.reset();
   return request;
 }
 
@@ -139,7 +151,7 @@ void SessionCommands::settle(const NumbersPtr& numbers,
     if (!opens_itself()) is_over_ = true;
     if (!is_over_ && open_ == numbers) open_.reset();
     if (code == Errc::session_expired && !std::exchange(request.is_repeated, true))
-      return enqueue(std::move(request));
+      return waiting_.push_back(std::move(request));
   }
   request.done(code, {answer.index, answer.response});
   // Otherwise each of them would wait for a leader in its turn.

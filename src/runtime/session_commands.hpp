@@ -1,6 +1,7 @@
 // The commands of one session's client: their numbers, and how many of them are under way.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <deque>
 #include <map>
@@ -12,15 +13,31 @@
 
 namespace raftkit::runtime {
 
+/// The memory for commands that wait beyond SessionOptions::max_unanswered, which several sessions
+/// may share. Thread-safe.
+class WaitingRoom : public std::enable_shared_from_this<WaitingRoom> {
+ public:
+  explicit WaitingRoom(std::size_t limit_bytes) : limit_bytes_(limit_bytes) {}
+  explicit WaitingRoom(const SessionClientOptions& options);
+
+  /// Returns a place that is taken until it is destroyed, or null if the room is full.
+  [[nodiscard]] std::shared_ptr<void> take_place(const Bytes& command);
+
+ private:
+  const std::size_t limit_bytes_;
+  std::atomic<std::size_t> used_bytes_ = 0;
+};
+
 /// Sends only as many commands as the session can keep answers for, judged by the latest answers.
 /// The others wait in their order, and each answer lets more of them go. Owner: the link's strand,
 /// unless a method says otherwise.
 class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
  public:
-  /// With the ID 0, it opens a session whenever it needs one.
+  /// With the ID 0, it opens a session whenever it needs one. `room` may be null.
   SessionCommands(std::shared_ptr<SessionLink> link,
                   const SessionClientOptions& options,
-                  SessionId id);
+                  SessionId id,
+                  std::shared_ptr<WaitingRoom> room = nullptr);
 
   // Any thread may make these calls.
   [[nodiscard]] SessionId id() const { return id_; }
@@ -42,7 +59,8 @@ class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
     Clock::time_point give_up_at;
     bool is_repeated = false;  // in a second session
     bool may_be_applied = false;
-    std::uint64_t sent_behind = 0;  // the first unanswered command when this one was last sent
+    std::uint64_t sent_behind = 0;     // the first unanswered command when this one was last sent
+    std::shared_ptr<void> place = {};  // in the waiting room
   };
   /// The sequence numbers of one session on the members.
   struct Numbers {
@@ -59,11 +77,11 @@ class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
 
   [[nodiscard]] Clock::time_point now() const { return link_->route->now(); }
   [[nodiscard]] bool opens_itself() const { return id_ == SessionId{0}; }
-  [[nodiscard]] bool is_full() const;
+  [[nodiscard]] bool is_full();
   [[nodiscard]] bool has_room(const Numbers& numbers,
                               std::uint64_t sequence,
                               const Request& request) const;
-  void enqueue(Request request);
+  void admit(Request request);
   Request take_waiting();
   void send_waiting();
   void send_refused(const NumbersPtr& numbers);
@@ -78,10 +96,10 @@ class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
   const std::shared_ptr<SessionLink> link_;
   const SessionClientOptions options_;
   const SessionId id_;
+  const std::shared_ptr<WaitingRoom> room_;
   std::optional<boost::asio::steady_timer> keep_alive_timer_;
   NumbersPtr open_;  // null: the next command opens a session
   std::deque<Request> waiting_;
-  std::size_t waiting_bytes_ = 0;
   std::size_t answer_bytes_ = 0;  // what the next answer is expected to take
   bool is_opening_ = false;
   bool is_over_ = false;  // closed, or expired

@@ -102,7 +102,8 @@ void KvStateMachine::async_sync(std::function<void(Result<Index>)> done) {
   store_->async_sync([done = std::move(done)](const Result<std::uint64_t>& applied) {
     if (!applied && applied.error() == raftkit::Errc::corrupt_data)
       return done(raftkit::Error(raftkit::Errc::damaged, applied.error().message()));
-    if (!applied) return done(applied.error());
+    // A second sync would not make up for the one that has failed, even on a full disk.
+    if (!applied) return done(raftkit::Error(raftkit::Errc::io_error, applied.error().message()));
     done(Index{*applied});
   });
 }

@@ -106,6 +106,7 @@ class KvStateMachine final : public raftkit::StateMachine {
   [[nodiscard]] raftkit::Result<std::unique_ptr<raftkit::DigestSource>> capture_digest(
       const raftkit::SnapshotMeta& meta) override;
   void async_sync(std::function<void(raftkit::Result<raftkit::Index>)> done) override;
+  [[nodiscard]] bool survives_full_disk() const override { return true; }
   [[nodiscard]] raftkit::Result<std::unique_ptr<raftkit::SnapshotSource>> capture(
       const raftkit::SnapshotMeta& meta) override;
   [[nodiscard]] raftkit::Result<std::unique_ptr<raftkit::SnapshotSink>> restore(

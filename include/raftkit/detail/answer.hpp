@@ -9,8 +9,22 @@
 #include <utility>
 
 #include "raftkit/result.hpp"
+#include "raftkit/types.hpp"
+
+namespace raftkit::assembly {
+class RunningService;
+}
 
 namespace raftkit::detail {
+
+/// What a call waits for.
+struct Callee {
+  /// Fails on a thread whose work the call might wait for.
+  [[nodiscard]] Result<void> check_may_block() const;
+
+  assembly::RunningService* service = nullptr;
+  std::optional<GroupId> group = {};  ///< Without a value, it may be any group.
+};
 
 /// Stands where a blocking call has no callback.
 struct Wait {};
@@ -24,7 +38,7 @@ struct Answer {
 
 /// Calls `start` with an Answer that leads to `done`.
 template <class T, class Done, class Start>
-void answer_to(Done done, const Start& start) {
+void answer_to(const Callee& /*callee*/, Done done, const Start& start) {
   // std::function would refuse a callback that cannot be copied.
   start(Answer<T>{[own = std::make_shared<Done>(std::move(done))](Result<T> given) {
                     (*own)(std::move(given));
@@ -32,13 +46,10 @@ void answer_to(Done done, const Start& start) {
                   true});
 }
 
-/// Fails on a thread whose work the call might wait for.
-[[nodiscard]] Result<void> check_may_block();
-
 /// Calls `start` with an Answer, and waits until it is given.
 template <class T, class Start>
-Result<T> answer_to(Wait /*done*/, const Start& start) {
-  if (auto allowed = check_may_block(); !allowed) return std::move(allowed).error();
+Result<T> answer_to(const Callee& callee, Wait /*done*/, const Start& start) {
+  if (auto allowed = callee.check_may_block(); !allowed) return std::move(allowed).error();
   std::mutex mutex;  // guards result
   std::optional<Result<T>> result;
   std::condition_variable is_given;

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/full_disk.hpp"
 #include "base/no_throw.hpp"
 
 namespace raftkit::driver {
@@ -16,34 +17,40 @@ using base::not_null;
 
 constexpr std::size_t kCopyBytes = std::size_t{256} << 10;
 
-Error state_machine_failure(const Error& why) {
-  if (why == Errc::damaged || why == Errc::out_of_space) return why;
+Error state_machine_failure(const Error& why, bool survives_full_disk) {
+  if (why == Errc::damaged || (why == Errc::out_of_space && survives_full_disk)) return why;
   return {Errc::state_machine_failed, why.message()};
 }
 
 /// A snapshot goes from the state machine to a file or back; the state machine's failures are
 /// another matter than the file's.
-enum class Embedders : std::uint8_t { source, sink };
+struct Side {
+  bool is_state_machine = false;
+  bool survives_full_disk = false;
+};
 
 template <class Call>
-auto copy_step(bool is_embedders, Call&& call) {
-  auto done = no_throw(is_embedders ? Errc::state_machine_failed : Errc::io_error, call);
-  if (!done && is_embedders) done = state_machine_failure(done.error());
-  return done;
+auto copy_step(Side side, Call&& call) {
+  return no_throw(side.is_state_machine ? Errc::state_machine_failed : Errc::io_error, [&] {
+    auto done = call();
+    if (!done && side.is_state_machine)
+      done = state_machine_failure(done.error(), side.survives_full_disk);
+    return done;
+  });
 }
 
 /// Copies all of it and commits.
 Result<void> copy(SnapshotSource& from,
+                  Side source,
                   SnapshotSink& to,
-                  Embedders embedders,
+                  Side sink,
                   std::uint64_t* bytes = nullptr) {
-  const bool source = embedders == Embedders::source;
   std::vector<std::byte> buffer(kCopyBytes);
   while (true) {
     const auto count = copy_step(source, [&] { return from.read(buffer); });
     if (!count) return count.error();
-    if (*count == 0) return copy_step(!source, [&] { return to.commit(); });
-    auto written = copy_step(!source, [&] { return to.write({buffer.data(), *count}); });
+    if (*count == 0) return copy_step(sink, [&] { return to.commit(); });
+    auto written = copy_step(sink, [&] { return to.write({buffer.data(), *count}); });
     if (!written) return written;
     if (bytes != nullptr) *bytes += *count;
   }
@@ -55,23 +62,25 @@ Result<void> SnapshotSteps::restore(const SnapshotMeta& snapshot) const {
   return no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
     auto source = not_null(Errc::io_error, "SnapshotStore::open", snapshots_.open(snapshot.last));
     if (!source) return std::move(source).error();
+    Side own{true, state_machine_.survives_full_disk()};
     auto sink = not_null(
         Errc::state_machine_failed, "StateMachine::restore", state_machine_.restore(snapshot));
-    if (!sink) return state_machine_failure(sink.error());
-    const auto taken = copy_step(true, [&] { return (*sink)->take_over(**source); });
+    if (!sink) return state_machine_failure(sink.error(), own.survives_full_disk);
+    if (dynamic_cast<base::RepeatableSink*>(sink->get()) != nullptr) own.survives_full_disk = true;
+    const auto taken = copy_step(own, [&] { return (*sink)->take_over(**source); });
     if (!taken) return taken.error();
-    if (*taken) return copy_step(true, [&] { return (*sink)->commit(); });
-    return copy(**source, **sink, Embedders::sink);
+    if (*taken) return copy_step(own, [&] { return (*sink)->commit(); });
+    return copy(**source, {}, **sink, own);
   });
 }
 
 Result<std::unique_ptr<SnapshotSource>> SnapshotSteps::capture(const SnapshotMeta& snapshot) const {
-  auto held = no_throw(Errc::state_machine_failed, [&] {
-    return not_null(
+  return no_throw(Errc::state_machine_failed, [&]() -> Result<std::unique_ptr<SnapshotSource>> {
+    auto held = not_null(
         Errc::state_machine_failed, "StateMachine::capture", state_machine_.capture(snapshot));
+    if (held || held.error() == Errc::not_supported) return held;
+    return state_machine_failure(held.error(), state_machine_.survives_full_disk());
   });
-  if (held || held.error() == Errc::not_supported) return held;
-  return state_machine_failure(held.error());
 }
 
 Result<void> SnapshotSteps::write(SnapshotSource& held,
@@ -80,23 +89,25 @@ Result<void> SnapshotSteps::write(SnapshotSource& held,
   return no_throw(Errc::io_error, [&]() -> Result<void> {
     auto sink = not_null(Errc::io_error, "SnapshotStore::create", snapshots_.create(snapshot));
     if (!sink) return std::move(sink).error();
-    return copy(held, **sink, Embedders::source, bytes);
+    return copy(held, {true, state_machine_.survives_full_disk()}, **sink, {}, bytes);
   });
 }
 
 void SnapshotSteps::sync(const SnapshotMeta& snapshot,
                          std::function<void(Result<void>)> done) const {
+  const auto then = [done, wanted = snapshot.last.index](const Result<Index>& durable,
+                                                         bool survives_full_disk) {
+    // Less than asked for is no failure, but no snapshot either.
+    Result<void> outcome;
+    if (durable ? *durable < wanted : durable.error() == Errc::not_supported) {
+      outcome = Error(Errc::not_supported);
+    } else if (!durable) {
+      outcome = state_machine_failure(durable.error(), survives_full_disk);
+    }
+    done(std::move(outcome));
+  };
   const auto thrown = no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
-    state_machine_.async_sync([done, wanted = snapshot.last.index](const Result<Index>& durable) {
-      // Less than asked for is no failure, but no snapshot either.
-      Result<void> outcome;
-      if (durable ? *durable < wanted : durable.error() == Errc::not_supported) {
-        outcome = Error(Errc::not_supported);
-      } else if (!durable) {
-        outcome = state_machine_failure(durable.error());
-      }
-      done(std::move(outcome));
-    });
+    state_machine_.async_sync(base::SyncCallback{then, state_machine_.survives_full_disk()});
     return {};
   });
   if (!thrown) done(thrown);

@@ -12,7 +12,8 @@ namespace raftkit::driver {
 
 /// Moves data between a state machine and a snapshot store. The caller decides when each step runs,
 /// and on which thread. A failure or exception of the state machine becomes state_machine_failed,
-/// which stops the node. Errc::damaged and file errors keep their code.
+/// which stops the node. Errc::damaged and file errors keep their code, and so does out_of_space
+/// of a state machine that survives it.
 ///
 /// Every step except capture() may block on the disk. Immutable, and as thread-safe as the objects
 /// that it calls.

@@ -43,6 +43,8 @@ class LentStateMachine final : public StateMachine {
   Result<std::unique_ptr<DigestSource>> capture_digest(const SnapshotMeta& meta) override {
     return inner_.capture_digest(meta);
   }
+  [[nodiscard]] bool survives_full_disk() const override { return inner_.survives_full_disk(); }
+  void require_room_to_apply() override { inner_.require_room_to_apply(); }
 
  private:
   StateMachine& inner_;

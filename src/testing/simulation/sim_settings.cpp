@@ -64,6 +64,7 @@ void choose_host(base::Random& random, SimSettings& settings) {
   HostOptions& host = settings.host;
   host.heartbeat_interval = settings.node.heartbeat_interval;
   host.election_timeout = settings.node.election_timeout;
+  host.restart_pause = std::chrono::seconds(2);
   choose(random, host.apply_threads, {1, 2, 3});
   host.max_waking = chance(random, 80) ? 2 : host.max_waking;
   host.max_snapshots = 1 + random.below(2);

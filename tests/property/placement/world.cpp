@@ -81,7 +81,8 @@ void Machine::start() {
   const HostOptions options{.cluster = ClusterId{1},
                             .self = member_of(id),
                             .heartbeat_interval = milliseconds(200),
-                            .balance_leaders = false};
+                            .balance_leaders = false,
+                            .restart_pause = placement::kRestartPause};
   runtime::EngineOptions settings = runtime::engine_options(options);
   settings.hub.epoch = world_.random.next();
   const auto transport = [this](const auto& /*strand*/) {

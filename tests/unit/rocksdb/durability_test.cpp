@@ -242,15 +242,13 @@ TEST_CASE("Without disk space a database takes what fits into memory, and then p
   CHECK(error_of(state.sync()) == Errc::out_of_space);
   CHECK(error_of(LoneDatabase().restore(*state.capture())) == Errc::out_of_space);
 
-  std::size_t applied = 0;
-  try {
+  if (!is_surprise) {
+    CHECK_NOTHROW(state.machine->require_room_to_apply());
     state.apply(mebibytes(8));
-    FAIL("it has exceeded the pool");
-  } catch (const DiskFull& full) {
-    applied = full.applied();
   }
-  CHECK((applied == 0) == is_surprise);
-  CHECK(must(state.machine->applied_index()).value == 1 + applied);
+  CHECK_THROWS_AS(state.machine->require_room_to_apply(), DiskFull);
+  CHECK_THROWS_AS(state.apply({"refused"}), std::runtime_error);
+  CHECK(must(state.machine->applied_index()).value == carried_out);
   if (is_surprise) wait_until([&] { return state.log->has("rocksdb"); });
   state.files.is_full = false;
   state.disk.free = std::uint64_t{1} << 40;

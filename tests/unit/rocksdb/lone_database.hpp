@@ -12,7 +12,7 @@
 namespace raftkit::test {
 
 /// Stores each command under its index, in all of the application's families, and answers with it.
-class IndexedRows final : public RocksDbStateMachine {
+class IndexedRows : public RocksDbStateMachine {
  public:
   using RocksDbStateMachine::RocksDbStateMachine;
 

@@ -98,14 +98,70 @@ TEST_CASE("A host starts a failed replica again, and shows the failure meanwhile
   const Service& host = services.start(0, options);
   const Replica replica = host.replica(GroupId{1});
   wait_until([&] { return attempts >= 3; });
-  CHECK(must(replica.status()).failure.value() == cause);
-  CHECK(must(replica.status()).id == host.self().id);
-  CHECK_THAT(message_of(replica.snapshot()), Catch::Contains("too many open files"));
+  CHECK(host.replicas().at(0).failure.value() == cause);
+  CHECK(host.replicas().at(0).id == host.self().id);
+  CHECK(error_of(replica.status()) == Errc::stopped);
+  CHECK_THAT(message_of(replica.status()), Catch::Contains("too many open files"));
 
   is_broken = false;
 
   wait_until([&] { return must(host.host_status()).groups == (cause == Errc::io_error ? 2 : 1); });
   CHECK(must(host.host_status()).failed.empty() == (cause == Errc::io_error));
+}
+
+TEST_CASE("Only a host with a placement restarts a failed replica without being asked") {
+  const bool is_placed = GENERATE(false, true);
+  Services services(1);
+  HostLaunchOptions options = services.host(0);
+  if (is_placed) options.placement = PlacementOptions{.groups = 1};
+  bool restarts = false;
+  options.tune = [&](const HostOptions& host) { restarts = host.restart_pause.count() > 0; };
+
+  services.start(0, options);
+
+  CHECK(restarts == is_placed);
+}
+
+TEST_CASE("A factory and a read may wait for another group, and anything for another Service") {
+  struct Asking : CounterMachine {
+    explicit Asking(std::function<std::string(std::string_view)> given) : ask(std::move(given)) {}
+    void apply(std::span<const Command> commands,
+               EntryId /*last*/,
+               std::span<Bytes> results) override {
+      for (std::size_t at = 0; at < commands.size(); ++at)
+        results[at] = Bytes::copy_of(ask(commands[at].payload.view()));
+    }
+    std::function<std::string(std::string_view)> ask;
+  };
+  Services others(1);
+  Services services(1);
+  ask(others.start(0), "a");
+  const auto read = [&](std::uint64_t group) {
+    return services[0].replica(GroupId{group}).read_index();
+  };
+  Result<Index> in_factory = Errc::stopped;
+  HostLaunchOptions options = services.host(0);
+  options.state_machine = [&](GroupId group, const auto& home) -> StateMachineFactory::result_type {
+    if (group == GroupId{0}) return services.machine(home);
+    in_factory = read(0);
+    return with_sessions(std::make_unique<Asking>([&](std::string_view whom) {
+      return message_of(whom == "other service" ? others[0].read_index() : read(0));
+    }));
+  };
+  Service& host = services.start(0, options);
+  found(host, 0);
+  ask(host, "a");
+  found(host, 1);
+  const Replica replica = host.replica(GroupId{1});
+  const auto in_read = [&](std::uint64_t group) {
+    return must(replica.read<Asking>([&](const Asking&) { return error_of(read(group)); }));
+  };
+
+  CHECK(error_of(in_factory) == error_code());
+  CHECK(ask(replica, "other service").empty());
+  CHECK_THAT(ask(replica, "other group"), Catch::Contains("a blocking call"));
+  CHECK(in_read(0) == error_code());
+  CHECK(in_read(1) == Errc::invalid_argument);
 }
 
 TEST_CASE("A host that stops during its start opens no further state machine") {

@@ -32,7 +32,8 @@ TEST_CASE("More callers and larger answers than a session admits cost few furthe
       return std::string(answer_bytes, 'a');
     }));
   };
-  const Service& service = services.start(0, services.member(0), {.sessions = {}});
+  const Service& service =
+      services.start(0, services.member(0), {.sessions = {.max_waiting_bytes = 1 << 20}});
 
   for (int each = 0; each < commands; ++each)
     service.propose(Bytes::copy_of("a"), {}, [&](const auto& done) { answered += done ? 1 : 0; });
@@ -41,6 +42,57 @@ TEST_CASE("More callers and larger answers than a session admits cost few furthe
     wait_until([&] { return answered > seen; });
   CHECK(applied == commands);
   CHECK(must(service.status()).applied.value < commands + 100);
+}
+
+TEST_CASE(
+    "Commands wait beyond max_unanswered only if asked, and within one bound for all groups") {
+  constexpr int groups = 2;
+  constexpr int commands = 1'100;
+  constexpr std::size_t command_bytes = 1'024;
+  ServiceOptions more;
+  int taken = 0;
+  SECTION("by default") {
+    taken = groups * commands;
+  }
+  SECTION("with a lower max_unanswered") {
+    more.sessions.session.max_unanswered = 64;
+    taken = groups * 64;
+  }
+  SECTION("with options of the program's own") {
+    more.sessions = {.session = {.max_unanswered = 1'024}};
+    taken = groups * 1'024;
+  }
+  SECTION("with room for ten commands") {
+    more.sessions = {.session = {.max_unanswered = 64},
+                     .max_waiting_bytes = 10 * (command_bytes + 512)};
+    taken = groups * 64 + 10;
+  }
+  std::atomic<int> refused = 0;
+  std::atomic<int> applied = 0;
+  Services services(2);
+  Service& host = services.start(0, services.host(0), more);
+  const auto propose = [&](GroupId group) {
+    host.replica(group).propose(
+        Bytes::copy_of(std::string(command_bytes, 'a')), {}, [&](const auto& done) {
+          if (done) ++applied;
+          if (error_of(done) == Errc::overloaded) ++refused;
+        });
+  };
+
+  // The groups have no quorum yet.
+  for (GroupId group{0}; group.value < groups; ++group.value) {
+    must(host.start_replica(group, {host.founding_hosts()}));
+    for (int each = 0; each < commands; ++each)
+      propose(group);
+  }
+  Service& second = services.start(1, services.host(1));
+  for (GroupId group{0}; group.value < groups; ++group.value)
+    must(second.start_replica(group, {second.founding_hosts()}));
+
+  wait_until([&] { return applied + refused == groups * commands; });
+  CHECK(applied == taken);
+  CHECK(ask(host, "a") != "1");
+  services.stop(0);
 }
 
 TEST_CASE("A planned stop or move leaves no caller in doubt") {
@@ -153,21 +205,71 @@ TEST_CASE("A state machine without disk space pauses its replica, which goes on 
   CHECK(must(service.read<Hooked>([](const Hooked& own) { return own.count.load(); })) == 4);
 }
 
-TEST_CASE("A restore that finds no disk space is repeated") {
-  struct Cramped : CounterMachine {
-    Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta) override {
-      return std::exchange(is_full, false) ? Errc::out_of_space : CounterMachine::restore(meta);
-    }
-    bool is_full = true;
-  };
-  Services services(1);
-  services.machine = [](const auto&) { return with_sessions(std::make_unique<Cramped>()); };
-  ask(services.start(0), "a");
-  must(services[0].snapshot());
-  ask(services[0], "a");
-  services.stop(0);
+/// Reports a full disk from one of its calls, once.
+struct Cramped : CounterMachine {
+  Cramped(std::string call, std::string way) : failing(std::move(call)), how(std::move(way)) {}
 
-  CHECK(ask(services.start(0), "a") == "3");
+  [[nodiscard]] Result<void> room_in(std::string_view call) {
+    if (call != failing) return {};
+    failing.clear();
+    if (how == "throws") throw DiskFull("no space");
+    return Errc::out_of_space;
+  }
+
+  [[nodiscard]] bool survives_full_disk() const override { return how == "declares"; }
+  [[nodiscard]] StateMachineKind kind() const override { return own_kind; }
+  Result<Index> applied_index() override {
+    return own_kind == StateMachineKind::on_disk ? Index{0} : CounterMachine::applied_index();
+  }
+  void async_sync(std::function<void(Result<Index>)> done) override {
+    const auto room = room_in("async_sync");
+    done(room ? Result<Index>(Index{1'000}) : room.error());
+  }
+  Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override {
+    const auto room = room_in("capture");
+    return room ? CounterMachine::capture(meta) : room.error();
+  }
+  Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& /*meta*/) override {
+    if (const auto room = room_in("restore"); !room) return room.error();
+    return make_snapshot_sink([this](const std::string& content) {
+      count = std::stoull(content);
+      return room_in("commit");
+    });
+  }
+
+  std::string failing;
+  std::string how;
+  StateMachineKind own_kind =
+      failing == "async_sync" ? StateMachineKind::on_disk : StateMachineKind::in_memory;
+};
+
+TEST_CASE("A full disk stops the member, unless its state machine says that it has lost nothing") {
+  const std::string call = GENERATE("async_sync", "capture", "restore", "commit");
+  const std::string how = GENERATE("returns", "declares", "throws");
+  CAPTURE(call, how);
+  Services services(1);
+  services.machine = [&](const auto&) { return std::make_unique<Cramped>(call, how); };
+  services.start_founders();
+  services.await_leader();
+  ask(services[0], "a");
+
+  if (call == "async_sync" || call == "capture") {
+    CHECK_FALSE(services[0].snapshot());
+  } else {
+    must(services[0].snapshot());
+    services.stop(0);
+    services.start(0);
+  }
+
+  if (how == "returns") {
+    wait_until([&] { return must(services[0].status()).failure.has_value(); });
+    CHECK(must(services[0].status()).failure.value() == Errc::state_machine_failed);
+    return;
+  }
+  wait_until(
+      [&] { return services[0].read_index().has_value() && !must(services[0].status()).log_full; });
+  CHECK(ask(services[0], "a") == "2");
+  must(services[0].snapshot());
 }
 
 }  // namespace raftkit::test::load
