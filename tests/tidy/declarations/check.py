@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Checks that the public headers still have every declaration of every release, with the same type.
+"""Checks that the public headers still have every declaration of every release, with the same type and the same default.
 
-usage: check.py ROOT                 compares ROOT/include with released.txt
-       check.py ROOT --add VERSION   appends what ROOT/include has beyond released.txt
+usage: check.py ROOT                 compares ROOT with released.txt and defaults.txt
+       check.py ROOT --add VERSION   appends what ROOT has beyond those files
 
-Each line of released.txt is a header and a fact that a program can rely on after it has included that header. replaced.txt names
-the facts that another one has replaced, with the reason. Doxygen reads the headers, so types are compared as they are written.
+Each line of released.txt is a header and a fact that a program can rely on after it has included that header. defaults.txt has the
+value of each field, default argument, constant and flag, unless that is zero or empty. replaced.txt names the lines that another
+one has replaced, with the reason. Doxygen reads the headers, so types and values are compared as they are written.
 """
 import collections
 import pathlib
@@ -19,6 +20,7 @@ from xml.etree import ElementTree
 from xml.etree.ElementTree import Element
 
 HERE = pathlib.Path(__file__).parent
+ZERO = "{}"
 DOXYFILE = """INPUT = raftkit
 RECURSIVE = YES
 EXTRACT_ALL = YES
@@ -28,6 +30,7 @@ GENERATE_HTML = NO
 GENERATE_LATEX = NO
 GENERATE_XML = YES
 XML_PROGRAMLISTING = NO
+MAX_INITIALIZER_LINES = 10000
 """
 
 
@@ -36,6 +39,13 @@ def text(element: Element | None) -> str:
     code = "" if element is None else "".join(element.itertext())
     code = re.sub(r"\[\[.*?\]\]|\b(constexpr|inline|friend|virtual|static)\b", "", code)
     return re.sub(r" (?!\w)|(?<!\w) ", "", " ".join(code.split()))
+
+
+def value_of(element: Element | None) -> str:
+    """An initializer, with one spelling for all that are zero or empty."""
+    code = re.sub(r"(?<=\w)'(?=\w)", "", text(element)).removeprefix("=")
+    code = code[1:-1] if code.startswith("{") and not code.startswith("{.") else code
+    return ZERO if code in ("", "0", "false", "nullptr", "std::nullopt", '""') else code
 
 
 def function_facts(name: str, member: Element, overloads: int) -> Iterator[str]:
@@ -51,6 +61,7 @@ def function_facts(name: str, member: Element, overloads: int) -> Iterator[str]:
     for number, each in enumerate(parameters, 1):
         if each.find("defval") is not None:
             yield f"{call} has a default for argument {number}"
+            yield f"{call} argument {number} defaults to {value_of(each.find('defval'))}"
     if member.get("virt") in ("virtual", "pure-virtual"):
         yield f"{call} is virtual"
     if overloads == 1 and result and not is_template and "operator" not in name:
@@ -77,6 +88,8 @@ def member_facts(scope: str, members: list[Element], is_class: bool) -> Iterator
             yield member, f"{name} is field {fields}: {text(member.find('type'))}"
         elif kind in ("variable", "typedef"):
             yield member, f"{name}: {text(member.find('type'))}"
+        if kind == "variable" and not re.search(r"\bk\w+(Metrics|Faults)$", name):  # These list or count the values of enums.
+            yield member, f"{name} defaults to {value_of(member.find('initializer'))}"
 
 
 def compound_facts(compound: Element) -> Iterator[tuple[Element, str]]:
@@ -102,6 +115,31 @@ def facts_of(include: pathlib.Path) -> dict[str, str]:
             for compound in compounds for element, fact in compound_facts(compound)}
 
 
+def defaults_of(root: pathlib.Path, facts: dict[str, str]) -> dict[str, str]:
+    """Moves the defaults out of `facts`, and adds those of the flags. tidy/configuration_page keeps that page true."""
+    defaults = dict(fact.split(" defaults to ") for fact in list(facts) if " defaults to " in fact and facts.pop(fact))
+    flags = re.findall(r"^\| `(--[\w-]+)` \|(.*?)\|", (root / "docs/configuration.md").read_text(), re.MULTILINE)
+    defaults |= {flag: value.strip(" `") for flag, value in flags if value.strip()}
+    return {name: defaults.get(value.replace("{}.", "::"), value) for name, value in defaults.items()}
+
+
+def changed_defaults(today: dict[str, str], released: list[list[str]], replaced: dict[str, str]) -> Iterator[str]:
+    listed = rows("defaults.txt", " = ")
+    # A released field or argument that has no line was zero or empty.
+    names = {re.sub(r" is field .*", "", fact.replace(" has a default for ", " ")) for _, fact in released}
+    zeros = [[name, ZERO] for name in sorted(names & set(today) - {name for name, _ in listed})]
+    for name, value in listed + zeros:
+        wanted = replaced.get(f"{name} = {value}", f"{name} = {value}")
+        if name in today and wanted != f"{name} = {today[name]}":
+            yield f"{name} = {today[name]}, but a release has {value}: let programs ask for the new value"
+
+
+def append(name: str, version: str, lines: set[str]) -> None:
+    new = lines - set((HERE / name).read_text().splitlines())
+    with (HERE / name).open("a") as file:
+        print(f"# {version}", *sorted(new), sep="\n", file=file)
+
+
 def inclusions(include: pathlib.Path) -> dict[str, list[str]]:
     """The headers that each header includes."""
     return {str(file.relative_to(include / "raftkit")): re.findall(r'^#include "raftkit/(.+)"', file.read_text(), re.MULTILINE)
@@ -125,17 +163,18 @@ def main() -> int:
         return 77
     include = pathlib.Path(sys.argv[1]).resolve() / "include"
     today, included, released = facts_of(include), inclusions(include), rows("released.txt", " ")
+    defaults = defaults_of(include.parent, today)
     if sys.argv[2:3] == ["--add"]:
         new = {f"{header} {fact}" for fact, header in today.items()}
         new |= {f"{header} includes {each}" for header in included for each in included[header] if "detail/" not in header + each}
-        new -= {" ".join(row) for row in released}
-        with (HERE / "released.txt").open("a") as file:
-            print(f"# {sys.argv[3]}", *sorted(new), sep="\n", file=file)
+        append("released.txt", sys.argv[3], new)
+        append("defaults.txt", sys.argv[3], {f"{name} = {value}" for name, value in defaults.items() if value != ZERO})
         return 0
     replaced = dict(rows("replaced.txt", " => "))
     today |= {f"includes {header}": header for header in included}
     reach = {header: reached_from(header, included) for header in {row[0] for row in released}}
     broken = [f"{header} no longer has: {fact}" for header, fact in released if today.get(replaced.get(fact, fact)) not in reach[header]]
+    broken += changed_defaults(defaults, released, replaced)
     print(*broken, f"{len(broken)} of {len(released)} released facts are broken", sep="\n")
     return 1 if broken else 0
 
