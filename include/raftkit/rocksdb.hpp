@@ -131,6 +131,7 @@ class RocksDbStateMachine : public StateMachine {
   /// Returns the applied index that the database holds, or the error with which opening it failed.
   [[nodiscard]] Result<Index> applied_index() override;
   /// Flushes the database in the background, and calls `done` with the index that is then durable.
+  /// A callback of your own runs inside this call, unless survives_full_disk() is true.
   void async_sync(std::function<void(Result<Index>)> done) override;
   /// Returns a source that reads a RocksDB checkpoint of the current state.
   [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override;

@@ -453,7 +453,7 @@ class Service : public Replica {
   template <class Done = detail::Wait>
   [[nodiscard]] auto start_replica(GroupId group, ReplicaOptions options, Done done = {}) {
     return detail::answer_to<void>(
-        {service_.get(), group}, std::move(done), [&](detail::Answer<void> answer) {
+        {service_.get()}, std::move(done), [&](detail::Answer<void> answer) {
           begin_replica(std::move(answer), group, std::move(options));
         });
   }
@@ -463,7 +463,7 @@ class Service : public Replica {
   template <class Done = detail::Wait>
   [[nodiscard]] auto erase_replica(GroupId group, Done done = {}) {
     return detail::answer_to<void>(
-        {service_.get(), group}, std::move(done), [&](detail::Answer<void> answer) {
+        {service_.get()}, std::move(done), [&](detail::Answer<void> answer) {
           begin_erasure(std::move(answer), group);
         });
   }

@@ -267,8 +267,9 @@ struct SessionClientOptions {
   /// the same term, however slowly it reaches the other members.
   std::chrono::milliseconds retry_for{30'000};
   /// In a session that opens itself, commands beyond SessionOptions::max_unanswered wait instead of
-  /// failing with `overloaded`, while they take less memory than this. In a Service, it counts for
-  /// all groups together. Without a value, it is 64 MiB if max_unanswered is 1024, and otherwise 0.
+  /// failing with `overloaded`, while they take less memory than this. Each counts its size and 512
+  /// bytes. In a Service, the bound holds for all groups together. Without a value, it is 64 MiB if
+  /// max_unanswered is 1024, and otherwise 0.
   std::optional<std::size_t> max_waiting_bytes = 0;
 
   /// Checks the options, and changes none.

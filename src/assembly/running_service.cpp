@@ -78,8 +78,7 @@ Result<void> RunningService::start(HostLaunchOptions options) {
     return Error(Errc::invalid_argument,
                  "a Service needs HostLaunchOptions::state_machine, which is not set");
   SessionOptions& session = options_.sessions.session;
-  if (options.placement && !options_.sessions.max_waiting_bytes &&
-      session.max_answer_bytes == SessionOptions().max_answer_bytes)
+  if (options.placement && session == ServiceOptions().sessions.session)
     session.max_answer_bytes = std::uint64_t{16} << 20;
   options.tune_group = [this, tune = std::move(options.tune_group)](GroupId group,
                                                                     NodeOptions& node) {
@@ -171,6 +170,7 @@ const char* RunningService::forbids_waiting(std::optional<GroupId> group) const 
   if (network_->is_current()) return "on the thread raft-network";
   runtime::Engine& engine = host_ ? runtime::GroupManager::of(host_->host()).engine()
                                   : runtime::Group::of(member_->node()).engine();
+  if (!group && engine.apply_pool().is_only_writer()) return "on the thread raftkit-save";
   return runtime::ApplyWorker::forbids_waiting(engine.apply_pool(), group)
              ? "on the thread raftkit-apply"
              : nullptr;

@@ -32,9 +32,10 @@ std::shared_ptr<rocksdb::Cache> make_cache(std::size_t bytes) {
 
 /// At seven eighths of its size, a manager flushes whichever database is written next, however
 /// small its memtables are. The pool stays below that.
-std::size_t memtable_bytes_for(const RocksDbOptions& options) {
+std::size_t memtable_bytes_for(const RocksDbOptions& options, const StateMachineHome& home) {
   const auto& manager = options.database.write_buffer_manager;
   if (manager != nullptr && manager->enabled()) return manager->buffer_size() / 4 * 3;
+  if (home.is_placed) return share_of(RocksDbPool::kDefaultBytes);
   std::size_t bytes =
       std::max(share_of(RocksDbPool::kDefaultBytes), options.database.db_write_buffer_size);
   const auto make_room = [&bytes](const rocksdb::ColumnFamilyOptions& family) {
@@ -82,11 +83,12 @@ std::shared_ptr<Pool> Pool::with_limit(std::size_t bytes) {
   return std::make_shared<Pool>(share, make_cache(share));
 }
 
-std::shared_ptr<Pool> Pool::of_process(const RocksDbOptions& options) {
+std::shared_ptr<Pool> Pool::of_process(const RocksDbOptions& options,
+                                       const StateMachineHome& home) {
   static std::mutex mutex;  // guards pools
   static std::map<std::pair<const void*, std::size_t>, std::weak_ptr<Pool>> pools;
   const auto& manager = options.database.write_buffer_manager;
-  const std::size_t bytes = memtable_bytes_for(options);
+  const std::size_t bytes = memtable_bytes_for(options, home);
   const std::lock_guard lock(mutex);
   std::erase_if(pools, [](const auto& each) { return each.second.expired(); });
   auto& known = pools[{manager != nullptr && manager->enabled() ? manager.get() : nullptr, bytes}];

@@ -37,7 +37,8 @@ class Pool {
   [[nodiscard]] static std::shared_ptr<Pool> with_limit(std::size_t bytes);
   /// Returns the pool of the databases that name none and have the same limits for their memtables.
   /// It has no cache.
-  [[nodiscard]] static std::shared_ptr<Pool> of_process(const RocksDbOptions& options);
+  [[nodiscard]] static std::shared_ptr<Pool> of_process(const RocksDbOptions& options,
+                                                        const StateMachineHome& home);
 
   [[nodiscard]] const std::shared_ptr<rocksdb::Cache>& cache() const { return cache_; }
   [[nodiscard]] std::size_t used_bytes();

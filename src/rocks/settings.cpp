@@ -164,6 +164,7 @@ void let_pool_flush(rocksdb::ColumnFamilyOptions& family) {
 rocksdb::ColumnFamilyOptions own_family(const rocksdb::Options& given) {
   rocksdb::ColumnFamilyOptions family;
   family.write_buffer_size = given.write_buffer_size;
+  family.max_write_buffer_number = given.max_write_buffer_number;
   family.compression = rocksdb::kNoCompression;
   family.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(10));
   Tables tables;

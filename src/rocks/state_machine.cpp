@@ -59,7 +59,7 @@ struct RocksDbStateMachine::Impl {
       : options(std::move(given)),
         is_simulated(home.simulated_clock != nullptr),
         disk(home.disk == nullptr ? storage::posix_disk() : *home.disk),
-        pool(options.pool ? options.pool->pool_ : rocks::Pool::of_process(options)),
+        pool(options.pool ? options.pool->pool_ : rocks::Pool::of_process(options, home)),
         settings(rocks::Settings::make(options, home, pool->cache())),
         clock(is_simulated ? home.simulated_clock : make_cluster_clock()),
         sessions(clock),
@@ -219,9 +219,12 @@ Result<Index> RocksDbStateMachine::applied_index() {
 }
 
 void RocksDbStateMachine::async_sync(std::function<void(Result<Index>)> done) {
-  if (auto* direct = done.target<base::SyncCallback>()) direct->survives_full_disk = true;
+  auto* const direct = done.target<base::SyncCallback>();
+  if (direct != nullptr) direct->survives_full_disk = true;
   if (!impl_->applied) return done(impl_->applied);
-  if (!impl_->is_simulated) return impl_->memtables->sync(std::move(done));
+  // A callback of the program may rely on running inside this call, and so not beside apply().
+  if (!impl_->is_simulated && (direct != nullptr || survives_full_disk()))
+    return impl_->memtables->sync(std::move(done));
   Result<Index> durable = Errc::stopped;
   impl_->memtables->sync([&durable](const Result<Index>& outcome) { durable = outcome; });
   impl_->memtables->settle();

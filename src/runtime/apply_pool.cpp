@@ -10,6 +10,12 @@ namespace {
 
 using TaskKind = base::Scheduler::Task::Kind;
 
+/// The pool for which the calling thread writes, or null.
+const ApplyPool*& pool_of_writer() {
+  thread_local const ApplyPool* pool = nullptr;
+  return pool;
+}
+
 bool is_restore(const ApplyPool::Job& job) {
   return std::holds_alternative<ApplyPool::Restore>(job);
 }
@@ -189,11 +195,16 @@ void ApplyPool::run(Lane& lane, std::vector<Job>& jobs, std::unique_lock<std::mu
 void ApplyPool::add_writer() {
   const std::size_t writer = writers_.size();
   const auto work = [this, writer](std::vector<Nudge>&) {
+    pool_of_writer() = this;
     serve_writes(writer, std::unique_lock(mutex_));
   };
   writers_.push_back(
       std::make_unique<Thread>("raftkit-save", work, std::chrono::microseconds(0), scheduler_));
   if (writers_.back()->started()) idle_writers_.push_back(writer);
+}
+
+bool ApplyPool::is_only_writer() const {
+  return width_ == 1 && pool_of_writer() == this;
 }
 
 void ApplyPool::write(Lane& lane, std::function<void()> job) {

@@ -72,6 +72,8 @@ class ApplyPool {
   [[nodiscard]] Result<void> started() const;
   /// Returns the number of threads, without the spares.
   [[nodiscard]] std::size_t width() const { return width_; }
+  /// Returns whether the calling thread runs the write() jobs, and no other one ever will.
+  [[nodiscard]] bool is_only_writer() const;
 
   /// Queues a job, which may wait for wake(). A closed lane drops it.
   void add(Lane& lane, Job job);

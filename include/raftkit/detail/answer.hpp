@@ -23,7 +23,7 @@ struct Callee {
   [[nodiscard]] Result<void> check_may_block() const;
 
   assembly::RunningService* service = nullptr;
-  std::optional<GroupId> group = {};  ///< Without a value, it may be any group.
+  std::optional<GroupId> group = {};  ///< Without a value, the call is the host's.
 };
 
 /// Stands where a blocking call has no callback.

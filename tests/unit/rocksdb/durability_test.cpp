@@ -77,6 +77,17 @@ TEST_CASE("Commands go on during a flush, and a sync claims only what the files 
   CHECK(must(state.crash()) == Index{1});
 }
 
+TEST_CASE("A callback of the program gets the outcome of a sync inside that call") {
+  LoneDatabase state;
+  state.apply({"a"});
+  std::thread::id thread;
+
+  state.machine->async_sync([&](const Result<Index>&) { thread = std::this_thread::get_id(); });
+
+  CHECK(thread == std::this_thread::get_id());
+  CHECK(must(state.crash()) == Index{1});
+}
+
 TEST_CASE("A restore and the destructor wait for the answer to a sync") {
   LoneDatabase state;
   const bool restores = GENERATE(false, true);
@@ -122,7 +133,7 @@ TEST_CASE("A snapshot has the captured state, however much is written and synced
 TEST_CASE("A snapshot that a flush of the application has overtaken fails") {
   Barrier barrier;
   LoneDatabase state(in_small_pool());
-  state.machine->async_sync([&](const auto&) { barrier.pass(); });
+  state.machine->async_sync(base::SyncCallback{[&](const auto&...) { barrier.pass(); }});
   barrier.await_arrival();
   state.apply({"a"});
   const auto snapshot = state.capture();
@@ -247,7 +258,11 @@ TEST_CASE("Without disk space a database takes what fits into memory, and then p
     state.apply(mebibytes(8));
   }
   CHECK_THROWS_AS(state.machine->require_room_to_apply(), DiskFull);
-  CHECK_THROWS_AS(state.apply({"refused"}), std::runtime_error);
+  CHECK_THROWS_MATCHES(state.apply({"refused"}),
+                       std::runtime_error,
+                       Catch::Predicate<std::runtime_error>([](const std::runtime_error& error) {
+                         return dynamic_cast<const DiskFull*>(&error) == nullptr;
+                       }));
   CHECK(must(state.machine->applied_index()).value == carried_out);
   if (is_surprise) wait_until([&] { return state.log->has("rocksdb"); });
   state.files.is_full = false;

@@ -6,6 +6,7 @@
 
 #include "raftkit/rocksdb.hpp"
 
+#include "base/full_disk.hpp"
 #include "storage/disk/disk_wrapper.hpp"
 #include "unit/service/services.hpp"
 
@@ -93,7 +94,8 @@ struct LoneDatabase {
   }
   std::future<Result<Index>> begin_sync() {
     const auto promise = std::make_shared<std::promise<Result<Index>>>();
-    machine->async_sync([promise](const Result<Index>& durable) { promise->set_value(durable); });
+    machine->async_sync(base::SyncCallback{
+        [promise](const Result<Index>& durable, bool) { promise->set_value(durable); }});
     return promise->get_future();
   }
   Result<Index> sync() { return get(begin_sync()); }

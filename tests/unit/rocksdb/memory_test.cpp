@@ -35,7 +35,9 @@ TEST_CASE("Without a pool, a database has the cache and the write buffers that i
   CHECK(tables.block_cache->GetCapacity() <= default_cache_bytes() + (1 << 20));
   CHECK_FALSE(tables.cache_index_and_filter_blocks);
   CHECK(tables.index_type == Tables::kBinarySearch);
-  CHECK(second.machine->database()->db->GetOptions().max_write_buffer_number == 3);
+  const auto open = second.machine->database();
+  for (const auto& [name, family] : open->families)
+    CHECK(open->db->GetOptions(family).max_write_buffer_number == 3);
 }
 
 TEST_CASE("A cache that the program holds is kept, whatever its size") {
@@ -68,10 +70,11 @@ TEST_CASE("A placed database keeps its indexes and filters in the default pool")
 TEST_CASE("The pool of the process does not cut a larger write buffer short") {
   RocksDbOptions large;
   large.database.write_buffer_size = RocksDbPool::kDefaultBytes;
-  const auto usual = rocks::Pool::of_process({});
+  const auto usual = rocks::Pool::of_process({}, {});
 
-  CHECK(rocks::Pool::of_process({}) == usual);
-  CHECK(rocks::Pool::of_process(large) != usual);
+  CHECK(rocks::Pool::of_process({}, {}) == usual);
+  CHECK(rocks::Pool::of_process(large, {}) != usual);
+  CHECK(rocks::Pool::of_process(large, {.directory = "", .is_placed = true}) == usual);
 }
 
 TEST_CASE("A lookup reads one block of a table whose filter is larger than a shard of the cache") {

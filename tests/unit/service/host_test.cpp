@@ -111,15 +111,52 @@ TEST_CASE("A host starts a failed replica again, and shows the failure meanwhile
 
 TEST_CASE("Only a host with a placement restarts a failed replica without being asked") {
   const bool is_placed = GENERATE(false, true);
+  struct Failing : CounterMachine {
+    void apply(std::span<const Command> commands,
+               EntryId /*last*/,
+               std::span<Bytes> /*results*/) override {
+      if (!commands.empty()) throw std::bad_alloc();
+    }
+  };
+  std::atomic<int> starts = 0;
   Services services(1);
+  services.machine = [&](const auto&) {
+    ++starts;
+    return std::make_unique<Failing>();
+  };
   HostLaunchOptions options = services.host(0);
   if (is_placed) options.placement = PlacementOptions{.groups = 1};
-  bool restarts = false;
-  options.tune = [&](const HostOptions& host) { restarts = host.restart_pause.count() > 0; };
+  // A pause that is on becomes short.
+  options.tune = [](HostOptions& host) { host.restart_pause /= 1'000; };
+  Service& host = services.start(0, options);
+  if (!is_placed) found(host, 0);
 
-  services.start(0, options);
+  wait_until([&] {
+    (void)host.propose(Bytes::copy_of("a"), {.timeout = std::chrono::milliseconds(100)});
+    return is_placed ? starts > 1 : !host.status();
+  });
 
-  CHECK(restarts == is_placed);
+  if (is_placed) return;
+  // Another group's election takes several ticks.
+  found(host, 1);
+  wait_until([&] { return host.replica(GroupId{1}).read_index().has_value(); });
+  CHECK(starts == 2);
+  CHECK(error_of(host.status()) == Errc::stopped);
+}
+
+TEST_CASE("On a host with one apply thread, a factory may not wait for another factory") {
+  Services services(1);
+  Result<void> inner;
+  HostLaunchOptions options = services.host(0);
+  options.tune = [](HostOptions& host) { host.apply_threads = 1; };
+  options.state_machine = [&](GroupId, const auto& home) {
+    inner = services[0].start_replica(GroupId{2}, {services[0].founding_hosts()});
+    return services.machine(home);
+  };
+
+  found(services.start(0, options), 1);
+
+  CHECK(error_of(inner) == Errc::invalid_argument);
 }
 
 TEST_CASE("A factory and a read may wait for another group, and anything for another Service") {
