@@ -17,6 +17,7 @@ class StateCaller : public Interface {
  public:
   /// Returns the caller on this thread, or null.
   [[gnu::visibility("default")]] static StateCaller*& current() {
+    // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): StateMachine has no hook
     thread_local StateCaller* caller = nullptr;
     return caller;
   }

@@ -73,7 +73,7 @@ std::shared_ptr<rocksdb::Cache> claim_cache_of_process(const std::shared_ptr<con
     const std::lock_guard again(shared->mutex);
     shared->resize(shared->claimed_bytes - bytes);
   };
-  const std::shared_ptr<rocksdb::Cache> claim(process->cache.get(), release);
+  std::shared_ptr<rocksdb::Cache> claim(process->cache.get(), release);
   process->claims[owner.get()] = claim;
   return claim;
 }

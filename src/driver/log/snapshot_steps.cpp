@@ -94,7 +94,7 @@ Result<void> SnapshotSteps::write(SnapshotSource& held,
 }
 
 void SnapshotSteps::sync(const SnapshotMeta& snapshot,
-                         std::function<void(Result<void>)> done) const {
+                         const std::function<void(Result<void>)>& done) const {
   const auto then = [done, wanted = snapshot.last.index](const Result<Index>& durable,
                                                          bool survives_full_disk) {
     // Less than asked for is no failure, but no snapshot either.

@@ -35,7 +35,7 @@ class SnapshotSteps {
 
   /// Makes an on-disk state machine durable. `done` is called on any thread. May also fail with
   /// not_supported.
-  void sync(const SnapshotMeta& snapshot, std::function<void(Result<void>)> done) const;
+  void sync(const SnapshotMeta& snapshot, const std::function<void(Result<void>)>& done) const;
 
   /// Opens the snapshot to send to a follower: the stored snapshot `wanted` or, for an on-disk
   /// state machine, the state as of `current`. On return, `wanted` describes the opened snapshot.

@@ -242,6 +242,19 @@ TEST_CASE("The memtables shrink with the free disk space") {
   CHECK(must(state.crash()) > Index{0});
 }
 
+namespace {
+
+void check_that_commands_are_refused(LoneDatabase& state) {
+  CHECK_THROWS_AS(state.machine->require_room_to_apply(), DiskFull);
+  CHECK_THROWS_MATCHES(state.apply({"refused"}),
+                       std::runtime_error,
+                       Catch::Predicate<std::runtime_error>([](const std::runtime_error& error) {
+                         return dynamic_cast<const DiskFull*>(&error) == nullptr;
+                       }));
+}
+
+}  // namespace
+
 TEST_CASE("Without disk space a database takes what fits into memory, and then pauses") {
   LoneDatabase state(in_small_pool());
   const bool is_surprise = GENERATE(false, true);
@@ -257,12 +270,7 @@ TEST_CASE("Without disk space a database takes what fits into memory, and then p
     CHECK_NOTHROW(state.machine->require_room_to_apply());
     state.apply(mebibytes(8));
   }
-  CHECK_THROWS_AS(state.machine->require_room_to_apply(), DiskFull);
-  CHECK_THROWS_MATCHES(state.apply({"refused"}),
-                       std::runtime_error,
-                       Catch::Predicate<std::runtime_error>([](const std::runtime_error& error) {
-                         return dynamic_cast<const DiskFull*>(&error) == nullptr;
-                       }));
+  check_that_commands_are_refused(state);
   CHECK(must(state.machine->applied_index()).value == carried_out);
   if (is_surprise) wait_until([&] { return state.log->has("rocksdb"); });
   state.files.is_full = false;

@@ -98,7 +98,7 @@ TEST_CASE("A lookup reads one block of a table whose filter is larger than a sha
     CHECK(IndexedRows::check(state.machine->database()->db->Get({}, std::to_string(row), &value)));
 
   CHECK(rocksdb::get_perf_context()->block_read_byte > 0);
-  CHECK(rocksdb::get_perf_context()->block_read_byte < 10 * 8'192);
+  CHECK(rocksdb::get_perf_context()->block_read_byte < std::uint64_t{10} * 8'192);
 }
 
 }  // namespace raftkit::test::rocksdb_memory
