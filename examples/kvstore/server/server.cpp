@@ -254,7 +254,9 @@ class Server {
 
   void on_status(const raftkit::NodeStatus& status) {
     if (starting_)
-      starting_->set(status.leader ? StartReports::kCatchingUp : StartReports::kLeaderless);
+      starting_->set(status.stalled  ? StartReports::kStalled
+                     : status.leader ? StartReports::kCatchingUp
+                                     : StartReports::kLeaderless);
     services_->on_status(status);
     check_->on_status(status);
     if (status.failure) {

@@ -10,6 +10,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "process/start_reports.hpp"
 #include "support/log_lines.hpp"
 #include "support/temporary_directory.hpp"
 
@@ -101,6 +102,18 @@ TEST_CASE("A notification that fails is logged with its socket and reason", "[kv
   CHECK(notify(missing.c_str()) == "service_manager_not_notified socket=" + missing +
                                        " state=READY=1 error=No such file or directory");
   CHECK(notify("relative").ends_with("error=the address must begin with / or @"));
+}
+
+TEST_CASE("Only a start that makes progress extends the unit's timeout", "[kvstore][platform]") {
+  const auto extends = [](const StartReports::State& state, std::uint64_t bytes) {
+    return StartReports::report_of(state, bytes).find("EXTEND_TIMEOUT_USEC") != std::string::npos;
+  };
+  CHECK(extends(StartReports::kOpening, 1 << 20));
+  CHECK(extends(StartReports::kCatchingUp, 1 << 20));
+  CHECK_FALSE(extends(StartReports::kOpening, 0));
+  CHECK_FALSE(extends(StartReports::kCatchingUp, 2000));
+  CHECK_FALSE(extends(StartReports::kLeaderless, 1 << 20));
+  CHECK_FALSE(extends(StartReports::kStalled, 1 << 20));
 }
 
 }  // namespace kvstore::platform::service_manager_test
