@@ -38,6 +38,8 @@ EXAMPLES = """examples:
       puts and gets through etcd's own Go client
   --loads history
       overwrites with compaction, reads of old revisions, and watchers that catch up
+  --loads history --systems kvstore,kvstore+tables
+      the same, compared with --history-files=false
   --loads storm --seconds 20 --rounds 1
       a service registry while 40 clients keep listing
   --memory 256 --systems kvstore
@@ -68,6 +70,9 @@ HISTORY_LOADS = {
     "get, 90,000 revisions back": "--op get --behind 90000",
     "list of 500": "--op list --clients 4 --listed 500",
     "list of 500, 5,000 revisions back": "--op list --clients 4 --listed 500 --behind 5000",
+    "list of 500, ten versions back": "--op list --clients 4 --listed 500 --behind 100000",
+    "list of 10,000, ten versions back": "--op list --clients 4 --behind 100000",
+    "count of 10,000, ten versions back": "--op list --count --clients 4 --behind 100000",
     "page of 500, 100 revisions back": "--op list --clients 4 --limit 500 --behind 100",
     "replayed event": "--op replay --clients 1 --behind 90000",
 }

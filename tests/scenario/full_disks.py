@@ -267,27 +267,6 @@ def formula_of_the_manual_is_enough(cluster: Cluster) -> None:
         print(f"with a quota of {quota_mib} MiB, at least {min(least_free) // MIB} MiB were free during the snapshot")
 
 
-def snapshots_and_backups_keep_the_size(cluster: Cluster) -> None:
-    """Values from before an upgrade stay compressed if the store is close to its quota."""
-    member = start(cluster, f"--quota-backend-bytes={48 * MIB}", "--snapshot-count=10", "--snapshot-catchup-entries=10")
-    member.must("maintenance/downgrade", action="ENABLE", version="3.4")
-    cluster.terminate(2)
-    for number in range(90):
-        member.soon("kv/put", key=b"key%d" % number, value=LARGE[:256] * 4096)
-    member.must("maintenance/downgrade", action="CANCEL")
-    wait_until("the level is raised", lambda: member.metric("kvstore_feature_level") > 3)
-    for each in (0, 1):
-        ctl(cluster, each, "defrag")
-    cluster.start_member(2)
-    Member(cluster, 2).wait_for_page("/readyz", 200)
-    expect(cluster.log(2), "snapshot_restore")
-    Member(cluster, 2).must("kv/put", key=b"small")
-    ctl(cluster, 2, "snapshot", "save", f"{cluster.directory}/backup.db")
-    restore(cluster, f"{cluster.directory}/backup.db")
-    ctl(cluster, 0, "defrag")
-    member.must("kv/put", key=b"small")
-
-
 def full_follower_serves_its_users_and_gives_no_backup(cluster: Cluster) -> None:
     with small_disks(cluster, 200, [2]):
         root, full = start(cluster).enable_auth(), Member(cluster, 2)
@@ -316,7 +295,7 @@ CASES = [
     *with_members(1, 3)(larger_quota_leaves_the_alarm),
     *with_members(1, 3)(quota_alarm, keys_fill_the_disk, another_program_fills_the_disk, another_program_takes_the_inodes),
     *with_members(1)(small_keys_fill_the_disk, log_on_another_disk, applied_log_makes_room),
-    two_full_members_stop_the_puts_of_the_third, snapshot_waits_for_space, snapshots_and_backups_keep_the_size,
+    two_full_members_stop_the_puts_of_the_third, snapshot_waits_for_space,
     full_follower_serves_its_users_and_gives_no_backup, follower_falls_behind_while_the_disks_fill,
 ]
 

@@ -14,8 +14,8 @@ import sys
 
 from harness.api_client import expect_equal
 from harness.backups import restore_member
-from harness.bad_days import Member
-from harness.cases import run
+from harness.bad_days import MIB, Member, ctl, restore, start
+from harness.cases import expect, run
 from harness.members import Cluster, etcdctl, wait_until
 from harness.releases import PREVIOUS_RELEASE, released_program
 from harness.traffic import Traffic
@@ -71,12 +71,12 @@ class Puts(Traffic):
 
 
 def two_sites_with_users_are_upgraded_rolled_back_and_restored(cluster: Cluster) -> None:
-    def start(member: int, **changed: str) -> None:
+    def start_site(member: int, **changed: str) -> None:
         cluster.start_member(member, initial_witnesses=cluster.names[WITNESS], witness=str(member == WITNESS).lower(), **changed)
 
     def empty_history_files(member: int) -> None:
         older, cluster.program = cluster.program, newer
-        start(member, history_files="false")
+        start_site(member, history_files="false")
         Member(cluster, member).wait_for_page("/readyz", 200)
         wait_until("the store has an older format", lambda: Member(cluster, member).metric("kvstore_store_format") <= 6)
         cluster.terminate(member)
@@ -85,7 +85,7 @@ def two_sites_with_users_are_upgraded_rolled_back_and_restored(cluster: Cluster)
     newer, cluster.program = cluster.program, OLDER["kvstore"]
     cluster.flags = ["--bcrypt-cost=4", "--snapshot-count=20", "--snapshot-catchup-entries=2"]
     for member in MEMBERS:
-        start(member)
+        start_site(member)
     large, backup = "x" * 5000, f"{cluster.directory}/backup.db"
     for words in ("user add root:r", f"put large {large}", "auth enable", f"--user=root:r snapshot save {backup}"):
         ask_kvstore(cluster, 0, words)
@@ -99,7 +99,7 @@ def two_sites_with_users_are_upgraded_rolled_back_and_restored(cluster: Cluster)
             puts.await_more()
             if cluster.program != newer and member != WITNESS:
                 empty_history_files(member)
-            start(member)
+            start_site(member)
             for reader in (0, 1):
                 found = ask_kvstore(cluster, reader, "--user=root:r get large z --print-value-only")
                 expect_equal("the values", found.split(), [large, str(member)])
@@ -113,6 +113,42 @@ def two_sites_with_users_are_upgraded_rolled_back_and_restored(cluster: Cluster)
         expect_equal("the exit status of the restore", restore_member(cluster, member, newer, backup).returncode, 0)
         cluster.start_member(member)
     expect_equal("the restored value", ask_kvstore(cluster, 0, "--user=root:r get large z --print-value-only"), large)
+
+
+def a_store_within_its_quota_stays_within_it(cluster: Cluster) -> None:
+    """The release has counted these values after their compression."""
+    def put_many(prefix: bytes, value: bytes) -> str:
+        puts = [{"request_put": {"key": b"%s/%d" % (prefix, part), "value": value}} for part in range(128)]
+        return member.post("kv/txn", success=puts)[1]
+
+    def all_take_puts() -> None:
+        for each in MEMBERS:
+            Member(cluster, each).wait_for_page("/readyz", 200)
+            Member(cluster, each).soon("kv/put", key=b"small")
+        expect_equal("the alarms", member.must("maintenance/alarm").get("alarms"), None)
+
+    newer, cluster.program = cluster.program, OLDER["kvstore"]
+    member = start(cluster, f"--quota-backend-bytes={16 * MIB}", "--snapshot-count=20", "--snapshot-catchup-entries=2")
+    cluster.terminate(2)
+    for number in range(220):
+        put_many(b"old%d" % number, bytes(900))
+        if number % 40 == 0:
+            ctl(cluster, 0, "defrag")
+            ctl(cluster, 1, "defrag")
+    member.soon("kv/put", key=b"small")
+    cluster.stop()
+    cluster.program = newer
+    cluster.start()
+    all_take_puts()
+    expect(cluster.log(2), "snapshot_restore")
+    ctl(cluster, 0, "defrag", "--cluster")
+    all_take_puts()
+    sizes = {int(Member(cluster, each).must("maintenance/status")["dbSizeInUse"]) // MIB for each in MEMBERS}
+    expect_equal("the MiB in use", sizes, {26})
+    ctl(cluster, 2, "snapshot", "save", f"{cluster.directory}/backup.db")
+    member = restore(cluster, f"{cluster.directory}/backup.db")
+    all_take_puts()
+    wait_until("the quota is exceeded", lambda: "space exceeded" in put_many(os.urandom(8), os.urandom(4000)))
 
 
 def hosts_are_upgraded_and_rolled_back(cluster: Cluster) -> None:
@@ -160,7 +196,8 @@ def main() -> int:
     commit = own.parse_known_args()[0].older
     OLDER.update((name, released_program(commit, name)) for name in ("kvstore", "shards", "replicated_sql"))
     return run([two_sites_with_users_are_upgraded_rolled_back_and_restored, hosts_are_upgraded_and_rolled_back,
-                sessions_and_a_backup_of_the_library_are_read], __doc__, "released_data.data", parents=[own])
+                a_store_within_its_quota_stays_within_it, sessions_and_a_backup_of_the_library_are_read],
+               __doc__, "released_data.data", parents=[own])
 
 
 if __name__ == "__main__":

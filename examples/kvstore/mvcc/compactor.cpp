@@ -40,6 +40,7 @@ Compactor::Compactor(std::shared_ptr<Database> database, Options options)
                        is_stopping_),
       history_trimmer_(*database_,
                        {.commit = options_.commit, .before_step = [this] { catch_up(); }},
+                       options_.position,
                        is_stopping_) {}
 
 void Compactor::stop() {
@@ -137,8 +138,10 @@ Result<void> Compactor::work(std::int64_t revision) {
   const auto has_trimmed = history_trimmer_.remove_compacted();
   if (!has_trimmed) return has_trimmed.error();
   has_removed_ = has_removed_ || *has_trimmed;
-  if (auto forgotten = repeat([&] { return forget_lease_sums(revision); }); !forgotten)
-    return forgotten;
+  for (const char table : {kLeaseSumTable, kQuotaTable}) {
+    if (auto forgotten = repeat([&] { return forget_sums(table, revision); }); !forgotten)
+      return forgotten;
+  }
   // Callers are told that it is gone, and a merge of tables drops only what LevelDB knows to be.
   return database_->drain();
 }
@@ -347,16 +350,16 @@ Result<void> Compactor::release_value(const std::string& history_record) {
 }
 
 /// As step(): all but the one that holds for `revision`.
-Result<bool> Compactor::forget_lease_sums(std::int64_t revision) {
+Result<bool> Compactor::forget_sums(char table, std::int64_t revision) {
   leveldb::ReadOptions options;
   options.fill_cache = false;
   const std::unique_ptr<leveldb::Iterator> sums(database_->db().NewIterator(options));
   leveldb::WriteBatch batch;
   std::size_t count = 0;
-  sums->Seek(lease_sum_key(revision));
+  sums->Seek(table + encode_number(~static_cast<std::uint64_t>(revision)));
   if (sums->Valid()) sums->Next();
   for (; sums->Valid() && count < kChangesPerBatch; sums->Next(), ++count) {
-    if (sums->key()[0] != kLeaseSumTable) break;
+    if (sums->key()[0] != table) break;
     batch.Delete(sums->key());
   }
   if (!sums->status().ok()) return database_->error(sums->status());

@@ -40,6 +40,7 @@ class Compactor {
     std::function<void()> renew_view;
     Reclaimer::Rewrite rewrite;
     ValueCollector::Commit commit;
+    HistoryTrimmer::Position position;
     std::shared_ptr<raftkit::LogSink> log;
     std::chrono::milliseconds retry_after;
   };
@@ -79,7 +80,7 @@ class Compactor {
       const std::function<raftkit::Result<bool>()>& take_step);
   /// One batch; returns whether there may be more.
   [[nodiscard]] raftkit::Result<bool> step(std::int64_t revision);
-  [[nodiscard]] raftkit::Result<bool> forget_lease_sums(std::int64_t revision);
+  [[nodiscard]] raftkit::Result<bool> forget_sums(char table, std::int64_t revision);
   /// Counts the value of a history record that is about to be removed as garbage.
   [[nodiscard]] raftkit::Result<void> release_value(const std::string& history_record);
   void catch_up();

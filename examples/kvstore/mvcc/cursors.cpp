@@ -61,44 +61,34 @@ void PresentCursor::read() {
   at_end_ = false;
 }
 
-PastCursor::PastCursor(const View& view, const KeyRange& range, std::int64_t revision, Pace pace)
+PastCursor::PastCursor(const View& view, const KeyRange& range)
     : database_(view.database()),
       has_history_files_(view.position().has_history_files()),
       range_(range),
-      revision_(revision),
-      pace_(std::move(pace)),
       iterator_(database_.db().NewIterator(at(view.snapshot()))) {
   iterator_->Seek(history_begin(range.begin));
   read();
 }
 
 void PastCursor::next() {
-  leave_key();
+  if (written_at() != 0) iterator_->Next();  // Many keys have only one record.
+  if (written_at() != 0) iterator_->Seek(history_after(view(iterator_->key())));
   read();
 }
 
-void PastCursor::leave_key() {
-  if (written_at() != 0) iterator_->Seek(history_after(view(iterator_->key())));
-}
-
 void PastCursor::read() {
-  for (; iterator_->Valid() && iterator_->key()[0] == kHistoryTable; leave_key()) {
-    if (pace_) pace_();
-    const std::string_view stored = view(iterator_->key());
-    auto place = parse_history_key(stored);
-    if (!place || place->main <= 0) {
-      outcome_ = database_.corruption("a history record's key is damaged");
-      break;
-    }
-    if (!range_.is_before_end(place->key)) break;
-    key_ = std::move(place->key);
-    prefix_ = stored.substr(0, stored.size() - kNumberBytes);
-    const bool is_found = find_version();
-    if (!outcome_ || !iterator_->status().ok()) break;
-    if (is_found) return;
-  }
-  if (!iterator_->status().ok()) outcome_ = database_.error(iterator_->status(), range_.begin);
   at_end_ = true;
+  if (!iterator_->status().ok()) outcome_ = database_.error(iterator_->status(), range_.begin);
+  if (!outcome_ || !iterator_->Valid() || iterator_->key()[0] != kHistoryTable) return;
+  const std::string_view stored = view(iterator_->key());
+  auto place = parse_history_key(stored);
+  if (!place || place->main <= 0) {
+    outcome_ = database_.corruption("a history record's key is damaged");
+    return;
+  }
+  key_ = std::move(place->key);
+  prefix_ = stored.substr(0, stored.size() - kNumberBytes);
+  at_end_ = !range_.is_before_end(key_);
 }
 
 std::int64_t PastCursor::written_at() const {
@@ -117,31 +107,32 @@ StoredVersion PastCursor::decode() {
 
 // Every key's versions begin with the newest. The one to show is the newest that is old enough, if
 // it was not yet superseded then.
-bool PastCursor::find_version() {
+std::optional<KeyValueView> PastCursor::find(std::int64_t revision) {
   constexpr int most_steps = 3;  // A seek is the shorter way past more records.
   VersionInfo later;
   int steps = 0;
-  for (; written_at() > revision_ && steps < most_steps; ++steps, iterator_->Next())
+  for (; written_at() > revision && steps < most_steps; ++steps, iterator_->Next())
     later = decode().info;
-  const bool skips = written_at() > revision_;
-  if (skips) iterator_->Seek(history_key(key_, revision_));
+  const bool skips = written_at() > revision;
+  if (skips) iterator_->Seek(history_key(key_, revision));
   if (written_at() != 0) {
-    const StoredVersion version = decode();
-    now_ = version.of(key_);
-    if (version.superseded_by > revision_) return true;
+    if (const StoredVersion version = decode(); version.superseded_by > revision)
+      return version.of(key_);
   }
-  if (!has_history_files_ || steps == 0) return false;
-  now_ = {key_, skips ? find_oldest_later(later) : later, {}};
-  return now_.info.create_revision <= revision_;
+  if (has_history_files_ && skips && iterator_->status().ok())
+    later = find_oldest_later(later, revision);
+  if (!iterator_->status().ok()) outcome_ = database_.error(iterator_->status(), key_);
+  if (!has_history_files_ || steps == 0 || later.create_revision > revision) return std::nullopt;
+  return KeyValueView{key_, later, {}};
 }
 
 /// The iterator cannot step backwards, so this is a binary search.
-VersionInfo PastCursor::find_oldest_later(VersionInfo later) {
-  for (std::int64_t none_up_to = revision_; none_up_to + 1 < later.mod_revision;) {
+VersionInfo PastCursor::find_oldest_later(VersionInfo later, std::int64_t revision) {
+  for (std::int64_t none_up_to = revision; none_up_to + 1 < later.mod_revision;) {
     const std::int64_t middle = std::midpoint(none_up_to, later.mod_revision);
     iterator_->Seek(history_key(key_, middle));
     if (!iterator_->status().ok()) break;
-    if (written_at() > revision_) {
+    if (written_at() > revision) {
       later = decode().info;
     } else {
       none_up_to = middle;

@@ -93,7 +93,8 @@ class Database {
   [[nodiscard]] std::shared_ptr<const void> postpone_merges() const { return postponements_; }
   [[nodiscard]] bool are_merges_postponed() const { return postponements_.use_count() > 1; }
   /// Verifies what LevelDB reads only once: that the database exists, and the ends of all tables.
-  /// Errors: corrupt_data · io_error.
+  /// Also verifies that the value files and the history files exist. Errors: corrupt_data ·
+  /// io_error.
   [[nodiscard]] raftkit::Result<void> verify_files();
 
   /// Bytes in tables and of what waits to be written into some, roughly.

@@ -7,10 +7,11 @@
 //                               take the place of records in h and r: mvcc/history/block.hpp
 //   n KEY                    -> how many keys there are from this one to the next record's
 //   l, a, p                  -> leases: mvcc/lease_records.hpp
+//   q ~MAIN                  -> the bytes of the versions that had ended: mvcc/quota_sums.hpp
 //   u                        -> users and roles: auth/records.hpp
 //   m NAME                   -> applied index, revision, compacted revision, format, deletions that
-//                               are not carried out yet, how many leases there are,
-//                               alarms, feature level, the totals of the history files
+//                               are not carried out yet, how many leases there are, alarms,
+//                               feature level, the totals of the history files, the quota's sums
 //
 // The record of a version holds its value, or a reference to it in a value file.
 #pragma once
@@ -37,6 +38,7 @@ inline constexpr std::string_view kImportedKey = "mimported";
 inline constexpr std::string_view kLeasesKey = "mleases";
 inline constexpr std::string_view kLevelKey = "mlevel";
 inline constexpr std::string_view kRevisionKey = "mrevision";
+inline constexpr std::string_view kQuotaKey = "mquota";
 inline constexpr std::uint64_t kFormat = 1;
 /// For as long as there are Deletions: versions that do not know them would show what is deleted.
 inline constexpr std::uint64_t kFormatWithDeletions = 2;
@@ -61,6 +63,7 @@ inline constexpr char kHistoryTable = 'h';
 inline constexpr char kBlockTable = 'j';
 inline constexpr char kChangeTable = 'r';
 inline constexpr char kTallyTable = 'n';
+inline constexpr char kQuotaTable = 'q';
 
 /// A version, and which revision put an end to it (0: it is the present one).
 struct StoredVersion {

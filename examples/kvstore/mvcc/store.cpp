@@ -229,7 +229,15 @@ Result<void> Store::make_current(const std::string& name) {
       disk_, path(kCurrentFile), std::as_bytes(std::span(name)));
 }
 
-Result<void> Store::use(std::shared_ptr<Database> database, const View::Position& position) {
+Result<void> Store::use(std::shared_ptr<Database> database, View::Position position) {
+  const auto stored_sums = database->get(kQuotaKey, nullptr);
+  if (!stored_sums) return stored_sums.error();
+  position.sums = decode_quota_sums(stored_sums->value_or("")).value_or(QuotaSums());
+  if (position.sums.revision != position.revision && options_.quota_bytes) {
+    const auto sums = recount_quota_sums(View(database, position), *options_.quota_bytes);
+    if (!sums) return sums.error();
+    position.sums = *sums;
+  }
   auto key_counts = KeyCounts::load(*database, position.revision, options_.step_bytes);
   if (!key_counts) return std::move(key_counts).error();
   // That file may be missing, and the files must follow each other as their blocks do.
@@ -242,6 +250,7 @@ Result<void> Store::use(std::shared_ptr<Database> database, const View::Position
           .rewrite = [this](std::string_view stored) { rewrite(stored); },
           .commit = [this, &own = *database](
                         const ValueCollector::Edit& edit) { return commit_edit(own, edit); },
+          .position = [this] { return this->view()->position(); },
           .log = options_.log,
           .retry_after = options_.retry_after});
   auto view = std::make_shared<const View>(std::move(database), position);
@@ -426,17 +435,18 @@ void Store::stop_waiting() {
 Store::Sizes Store::sizes() const {
   const auto now = view();
   Sizes sizes;
-  sizes.in_use_bytes = now->used_bytes();
+  sizes.in_use_bytes = sizes.limited_bytes = count_for_quota(*now);
+  if (const auto grace = now->position().sums.grace_bytes)
+    sizes.limited_bytes =
+        std::min(sizes.in_use_bytes - std::min(sizes.in_use_bytes, *grace), now->used_bytes());
   sizes.file_bytes = now->database().staged_bytes();
   const std::string& directory = now->database().directory();
-  const auto names = disk_.list(directory);
-  if (!names) return sizes;
-  for (const std::string& name : *names) {
-    if (const auto bytes = disk_.file_size(directory + "/" + name)) sizes.file_bytes += *bytes;
+  if (const auto names = disk_.list(directory)) {
+    for (const std::string& name : *names) {
+      if (const auto bytes = disk_.file_size(directory + "/" + name)) sizes.file_bytes += *bytes;
+    }
   }
-  // The history files may be smaller than what they count for the quota.
-  sizes.in_use_bytes =
-      std::min(sizes.in_use_bytes, sizes.file_bytes + now->position().history_bytes);
+  // The files are compressed, and etcd's tools take the difference for the free space in them.
   sizes.file_bytes = std::max(sizes.file_bytes, sizes.in_use_bytes);
   return sizes;
 }

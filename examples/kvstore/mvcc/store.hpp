@@ -49,6 +49,9 @@ struct StoreOptions {
   /// Opens an empty, temporary store beside a damaged one. That one stays until a Replacement
   /// commits.
   bool is_placeholder = false;
+  /// A tool that enforces no quota leaves this empty, and saves the scan for a store's first
+  /// QuotaSums.
+  std::optional<std::uint64_t> quota_bytes = {};
 };
 
 /// The database lives in DIRECTORY/db-N; the file DIRECTORY/current names it, so that another one
@@ -56,8 +59,9 @@ struct StoreOptions {
 class Store {
  public:
   struct Sizes {
-    std::uint64_t file_bytes = 0;    ///< with what is about to be written
-    std::uint64_t in_use_bytes = 0;  ///< without what a compaction of the files would free
+    std::uint64_t file_bytes = 0;     ///< with what is about to be written; at least `in_use_bytes`
+    std::uint64_t in_use_bytes = 0;   ///< count_for_quota(), which is the same on all members
+    std::uint64_t limited_bytes = 0;  ///< the same, less what QuotaSums::grace_bytes spares
   };
 
   /// Opens what is there, or makes an empty store. Errors: io_error · out_of_space · corrupt_data ·
@@ -164,7 +168,7 @@ class Store {
   [[nodiscard]] raftkit::Result<void> make_current(const std::string& name);
   void remove_leftovers(const std::string& current);
   [[nodiscard]] raftkit::Result<void> use(std::shared_ptr<Database> database,
-                                          const View::Position& position);
+                                          View::Position position);
   /// Fails if a writer was given up, whose changes a commit in the background would store in part.
   /// The caller holds write_mutex_.
   [[nodiscard]] raftkit::Result<void> check_no_failed_writer() const;

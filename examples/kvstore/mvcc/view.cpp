@@ -1,7 +1,10 @@
 #include "mvcc/view.hpp"
 
+#include <atomic>
+
 #include "mvcc/cursors.hpp"
 #include "mvcc/history/block_index.hpp"
+#include "mvcc/history/earlier_versions.hpp"
 #include "mvcc/history/stored_changes.hpp"
 #include "mvcc/key_counts.hpp"
 #include "mvcc/records.hpp"
@@ -9,6 +12,15 @@
 namespace kvstore::mvcc {
 
 using raftkit::Result;
+
+namespace {
+
+std::uint64_t next_serial() {
+  static std::atomic<std::uint64_t> last = 0;
+  return ++last;
+}
+
+}  // namespace
 
 Result<void> load_value(const ValueFiles& files, KeyValue& version) {
   return version.view().is_loaded() ? Result<void>()
@@ -18,6 +30,7 @@ Result<void> load_value(const ValueFiles& files, KeyValue& version) {
 View::View(std::shared_ptr<Database> database, const Position& position)
     : database_(std::move(database)),
       position_(position),
+      serial_(next_serial()),
       snapshot_(database_->db().GetSnapshot()),
       values_(database_->values().files()),
       history_files_(database_->history_files().files()) {}
@@ -32,11 +45,6 @@ bool View::was_present(const KeyValueView& stored, std::int64_t revision) const 
   return deletion == nullptr || deletion->revision > revision;
 }
 
-bool View::had_earlier(const KeyValueView& stored, std::int64_t revision) const {
-  return position_.has_history_files() && stored.info.create_revision <= revision &&
-         revision < stored.info.mod_revision;
-}
-
 Result<std::optional<KeyValue>> View::get(std::string_view key, std::int64_t revision) const {
   const auto present = database_->get(current_key(key), snapshot_);
   if (!present) return present.error();
@@ -48,17 +56,18 @@ Result<std::optional<KeyValue>> View::get(std::string_view key, std::int64_t rev
     const KeyValueView stored = version->of(key);
     if (was_present(stored, revision)) found.emplace(stored);
     if (version->info.mod_revision <= revision) return found;
-    if (had_earlier(stored, revision)) nearest = stored;
+    if (version->info.create_revision <= revision) nearest = stored;
   }
   if (revision >= position_.revision) return found;
   const KeyRange only = KeyRange::only(key);
-  const PastCursor past(*this, only, revision);
-  if (auto outcome = past.outcome(); !outcome) return outcome.error();
-  if (!past.at_end()) nearest = past.now();
-  PutCursor puts(*this);
-  if (nearest && nearest->info.mod_revision > revision)
-    nearest = puts.find_earlier(*nearest, revision);
-  if (!puts.outcome()) return puts.outcome().error();
+  PastCursor past(*this, only);
+  if (const auto superseded = past.at_end() ? std::nullopt : past.find(revision))
+    nearest = superseded;
+  if (!past.outcome()) return past.outcome().error();
+  const Pace no_pace;
+  EarlierVersions earlier(*this, only, no_pace, revision);
+  if (nearest && nearest->info.mod_revision > revision) nearest = earlier.find(*nearest);
+  if (!earlier.outcome()) return earlier.outcome().error();
   if (nearest) found.emplace(*nearest);
   return found;
 }
@@ -84,8 +93,16 @@ Result<void> View::scan(const KeyRange& range,
                         std::int64_t revision,
                         const Visitor& visit,
                         const Pace& pace) const {
-  return revision >= position_.revision ? scan_present(range, visit, pace)
-                                        : scan_past(range, revision, visit, pace);
+  EarlierVersions earlier(*this, range, pace, revision);
+  const auto show = [&](const KeyValueView& nearest) {
+    if (nearest.info.mod_revision <= revision) return visit(nearest);
+    const auto version = earlier.find(nearest);
+    return version ? visit(*version) : earlier.outcome().has_value();
+  };
+  auto scanned = revision >= position_.revision
+                     ? scan_present(range, visit, pace)
+                     : scan_past(range, revision, Need::versions, show, pace);
+  return scanned ? earlier.outcome() : scanned;
 }
 
 Result<void> View::scan_present(const KeyRange& range,
@@ -103,26 +120,28 @@ Result<void> View::scan_present(const KeyRange& range,
 // a history file has it, the way there begins at the key's next version that a table has.
 Result<void> View::scan_past(const KeyRange& range,
                              std::int64_t revision,
+                             Need need,
                              const Visitor& visit,
                              const Pace& pace) const {
   PresentCursor present(*database_, snapshot_, range);
-  PastCursor past(*this, range, revision, pace);
-  PutCursor puts(*this);
-  while ((!present.at_end() || !past.at_end()) && past.outcome() && puts.outcome()) {
+  PastCursor past(*this, range);
+  while ((!present.at_end() || !past.at_end()) && present.outcome() && past.outcome()) {
     if (pace) pace();
-    const bool is_past = present.at_end() || (!past.at_end() && past.now().key < present.now().key);
-    const KeyValueView& nearest = is_past ? past.now() : present.now();
-    if (is_past ? nearest.info.mod_revision <= revision : was_present(nearest, revision)) {
-      if (!visit(nearest)) break;
-    } else if (had_earlier(nearest, revision) &&
-               (is_past || past.at_end() || past.now().key != nearest.key)) {
-      const auto earlier = puts.find_earlier(nearest, revision);
-      if (earlier && !visit(*earlier)) break;
+    const int order = past.at_end()      ? -1
+                      : present.at_end() ? 1
+                                         : present.now().key.compare(past.key());
+    std::optional<KeyValueView> nearest;
+    if (order <= 0 && present.now().info.create_revision <= revision) nearest = present.now();
+    if (nearest && nearest->info.mod_revision <= revision) {
+      if (!was_present(*nearest, revision)) nearest.reset();
+    } else if (order >= 0 && (!nearest || need == Need::versions)) {
+      if (const auto superseded = past.find(revision)) nearest = superseded;
     }
-    is_past ? past.next() : present.next();
+    if (!past.outcome() || (nearest && !visit(*nearest))) break;
+    if (order <= 0) present.next();
+    if (order >= 0) past.next();
   }
-  if (auto outcome = present.outcome(); !outcome) return outcome;
-  return past.outcome() ? puts.outcome() : past.outcome();
+  return present.outcome() ? past.outcome() : present.outcome();
 }
 
 Result<std::int64_t> View::count(const KeyRange& range,
@@ -135,7 +154,8 @@ Result<std::int64_t> View::count(const KeyRange& range,
   // not recorded.
   if (*keys < age || !position_.deletions.empty()) return count_each(range, revision, pace);
   StoredChanges changes(*this, revision + 1);
-  for (; !changes.at_end(); changes.next()) {
+  for (std::int64_t left = 2 * *keys; !changes.at_end(); changes.next()) {
+    if (--left < 0) return count_each(range, revision, pace);  // These revisions are large.
     if (pace) pace();
     const auto change = changes.change();
     if (!change) return change.error();
@@ -152,14 +172,10 @@ Result<std::int64_t> View::count_each(const KeyRange& range,
                                       std::int64_t revision,
                                       const Pace& pace) const {
   std::int64_t keys = 0;
-  const auto scanned = scan(
-      range,
-      revision,
-      [&](const KeyValueView&) {
-        ++keys;
-        return true;
-      },
-      pace);
+  const auto count = [&](const KeyValueView&) { return ++keys > 0; };
+  const auto scanned = revision >= position_.revision
+                           ? scan_present(range, count, pace)
+                           : scan_past(range, revision, Need::keys, count, pace);
   if (!scanned) return scanned.error();
   return keys;
 }

@@ -10,6 +10,7 @@
 #include "mvcc/database.hpp"
 #include "mvcc/deletions.hpp"
 #include "mvcc/feature_level.hpp"
+#include "mvcc/quota_sums.hpp"
 #include "mvcc/types.hpp"
 
 namespace kvstore::mvcc {
@@ -35,6 +36,7 @@ class View {
     auth::PolicyPtr policy = auth::initial_policy();  ///< users and roles; never null
     std::uint64_t history_bytes = 0;                  ///< the sum of BlockPlace::counted_bytes
     std::uint32_t newest_history_file = 0;            ///< that has a block
+    QuotaSums sums = {};
 
     [[nodiscard]] bool has_history_files() const { return history_bytes > 0; }
     /// kvstore 0.2.0 cannot read value files. Below this level a member may go back to it.
@@ -56,6 +58,8 @@ class View {
   View& operator=(const View&) = delete;
   ~View();  // gives LevelDB's snapshot back
 
+  /// No other view of the process has this number.
+  [[nodiscard]] std::uint64_t serial() const { return serial_; }
   [[nodiscard]] const Position& position() const { return position_; }
   [[nodiscard]] std::int64_t revision() const { return position_.revision; }
   [[nodiscard]] std::int64_t compacted() const { return position_.compacted; }
@@ -83,7 +87,7 @@ class View {
   /// for. Errors: as get().
   [[nodiscard]] raftkit::Result<Records> expand_block(std::string_view key,
                                                       std::string_view record) const;
-  /// The size of the store without its garbage, roughly. Each version counts once.
+  /// The size of the store on the disk without its garbage, roughly. Each version counts once.
   [[nodiscard]] std::uint64_t used_bytes() const;
   /// For reads of the database as it was.
   [[nodiscard]] const leveldb::Snapshot* snapshot() const { return snapshot_; }
@@ -98,13 +102,15 @@ class View {
  private:
   /// Whether what stands in the table of present versions was there at `revision`.
   [[nodiscard]] bool was_present(const KeyValueView& stored, std::int64_t revision) const;
-  /// Whether the key of `stored` had an earlier version at `revision`, perhaps in a history file.
-  [[nodiscard]] bool had_earlier(const KeyValueView& stored, std::int64_t revision) const;
   [[nodiscard]] raftkit::Result<void> scan_present(const KeyRange& range,
                                                    const Visitor& visit,
                                                    const Pace& pace) const;
+  /// Shows each key that existed at `revision`, perhaps in a later version. With Need::versions,
+  /// that is so only if a history file has the right one.
+  enum class Need : std::uint8_t { keys, versions };
   [[nodiscard]] raftkit::Result<void> scan_past(const KeyRange& range,
                                                 std::int64_t revision,
+                                                Need need,
                                                 const Visitor& visit,
                                                 const Pace& pace) const;
 
@@ -116,6 +122,7 @@ class View {
 
   std::shared_ptr<Database> database_;
   Position position_;
+  std::uint64_t serial_;
   const leveldb::Snapshot* snapshot_;
   std::shared_ptr<const ValueFiles> values_;
   std::shared_ptr<const ValueFiles> history_files_;

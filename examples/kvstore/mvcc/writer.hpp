@@ -124,8 +124,6 @@ class Writer {
   /// Errors: as get().
   [[nodiscard]] raftkit::Result<void> move_value(const KeyValueView& loaded);
 
-  /// Whether small puts go to history files now.
-  [[nodiscard]] bool keeps_history_files() const;
   /// Takes the block out of the index, and moves what is not compacted of it into the tables. Only
   /// in a writer that changes no keys. Errors: as get().
   [[nodiscard]] raftkit::Result<void> remove_block(const BlockPlace& place);
@@ -198,6 +196,8 @@ class Writer {
   std::size_t pending_bytes_ = 0;
   std::map<std::int64_t, std::optional<Lease>> pending_leases_;  // empty: ended
   bool has_new_attached_ = false;
+  Tally written_;  // in this revision
+  Tally ended_;    // in this revision
   std::size_t replaced_bytes_ = 0;
   std::size_t superseded_bytes_ = 0;
   bool uses_value_files_ = position_.format >= kFormatWithValueFiles;

@@ -74,6 +74,7 @@ Result<void> Writer::erase_attached(std::int64_t lease) {
     if (undo_tallies_.empty() || undo_tallies_.back().first != bucket)
       undo_tallies_.emplace_back(bucket, Tally{});
     undo_tallies_.back().second += Tally{1, attached.bytes};
+    ended_ += Tally{1, attached.bytes};
     ++sub_;
     return true;
   });

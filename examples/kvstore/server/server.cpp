@@ -173,7 +173,8 @@ class Server {
     disk_reserve().release_if_full();
     mvcc::StoreOptions options;
     options.directory = home.directory;
-    options.database.values.convert_below_bytes = make_quota(options_)->most_bytes() / 4 * 3;
+    options.quota_bytes = make_quota(options_)->most_bytes();
+    options.database.values.convert_below_bytes = *options.quota_bytes / 4 * 3;
     options.database.history.has_files = options_.has_history_files;
     options.disk = home.disk;
     options.must_exist = !home.is_first_start;

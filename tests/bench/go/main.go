@@ -27,6 +27,7 @@ var (
 	keys      = flag.Int("keys", 10000, "in the store")
 	listed    = flag.Int("listed", 10000, "keys in one list")
 	limit     = flag.Int64("limit", 0, "keys in the response to a list, or 0 for all")
+	countOnly = flag.Bool("count", false, "a list asks only for the number of keys")
 	behind    = flag.Int64("behind", 0, "revisions that overwrite adds, and that get, list and replay go back")
 	size      = flag.Int("bytes", 256, "of a value")
 	seconds   = flag.Float64("seconds", 4, "after which no further call begins")
@@ -180,7 +181,8 @@ func list() figures {
 	all, old := connect(*clients), revision()
 	return measure(*clients, 0, func(caller int) error {
 		first := rand.Intn(*keys / *listed) * *listed
-		request := &etcdserverpb.RangeRequest{Key: []byte(key(first)), RangeEnd: []byte(key(first + *listed)), Revision: old, Limit: *limit}
+		request := &etcdserverpb.RangeRequest{Key: []byte(key(first)), RangeEnd: []byte(key(first + *listed)), Revision: old, Limit: *limit,
+			CountOnly: *countOnly}
 		_, err := etcdserverpb.NewKVClient(all[caller].ActiveConnection()).Range(ctx, request, grpc.ForceCodec(unread{}),
 			grpc.MaxCallRecvMsgSize(1<<31-1))
 		return err

@@ -45,13 +45,13 @@ TEST_CASE("Defragmenting gives back what an old view kept when it was removed",
   Machine machine = filled_with(keys);
   auto old = machine.view();
   delete_and_compact(machine);
-  CHECK((*machine).sizes().in_use_bytes > keys * kValueBytes / 2);
+  CHECK(machine.view()->used_bytes() > keys * kValueBytes / 2);
   CHECK(old->count({"", std::nullopt}, old->revision()).value() == keys);
 
   old.reset();
   defragment(machine);
 
-  CHECK((*machine).sizes().in_use_bytes < keys * kValueBytes / 20);
+  CHECK(machine.view()->used_bytes() < keys * kValueBytes / 20);
   CHECK((*machine).sizes().file_bytes < keys * kValueBytes / 20);
 }
 
@@ -60,11 +60,11 @@ TEST_CASE("Defragmenting gives back what is too little to be merged by itself",
   constexpr std::uint64_t keys = 4;
   Machine machine = filled_with(keys);
   delete_and_compact(machine);
-  CHECK((*machine).sizes().in_use_bytes > keys * kValueBytes / 2);
+  CHECK(machine.view()->used_bytes() > keys * kValueBytes / 2);
 
   defragment(machine);
 
-  CHECK((*machine).sizes().in_use_bytes < keys * kValueBytes / 5);
+  CHECK(machine.view()->used_bytes() < keys * kValueBytes / 5);
 }
 
 TEST_CASE("Defragmenting changes nothing that can be read", "[kvstore][defragment]") {

@@ -1,5 +1,6 @@
 // The history of small puts, which the store appends to files. property_test.cpp compares its reads
 // with the twin's.
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <random>
@@ -10,6 +11,7 @@
 #include <catch2/catch.hpp>
 
 #include "large_values.hpp"
+#include "mvcc/history/history_trimmer.hpp"
 #include "mvcc/history/stored_changes.hpp"
 
 namespace kvstore::test::history_files_test {
@@ -146,36 +148,54 @@ TEST_CASE("A defragmentation frees the compacted part of a history file", "[kvst
   CHECK(value_at(machine, "k", 99) == small_value(99));
 }
 
-TEST_CASE("The quota counts about the same for a history in files and in the tables",
+TEST_CASE("After a defragmentation the files are about as large as what is in use",
           "[kvstore][history]") {
-  const auto shape = GENERATE(std::pair(4000, 1), std::pair(2000, 10), std::pair(20, 1000));
-  const int keys = shape.first;
-  const int rounds = shape.second;
-  const int kind = GENERATE(0, 1, 2);
-  CAPTURE(keys, rounds, kind);
-  const auto value_of = [&](int key, int round) {
-    const std::string text = R"({"name":"service-)" + std::to_string(key) +
-                             R"(","port":8080,"beat":)" + std::to_string(round) + "}";
-    return kind == 0 ? std::string("up") : kind == 1 ? text : small_value(key + round * keys);
-  };
-  Machine sender;
-  allow_value_files(sender);
-  for (int round = 0; round < rounds; ++round) {
-    std::vector<Command> batch;
-    batch.reserve(static_cast<std::size_t>(keys));
-    for (int key = 0; key < keys; ++key)
-      batch.push_back(command_of(put_of("/services/" + std::to_string(key), value_of(key, round))));
-    sender.apply(batch);
-  }
-  Machine receiver;
-  must(receiver.restore(sender.capture(), sender.applied()));
-  must(defragment_now(sender));
-  must(defragment_now(receiver));
+  Machine machine;
+  allow_value_files(machine);
+  for (int key = 0; key < 200; ++key)
+    overwrite(machine, std::to_string(key), 10);
 
-  const auto ratio = static_cast<double>((*sender).sizes().in_use_bytes) /
-                     static_cast<double>((*receiver).sizes().in_use_bytes);
-  CHECK(ratio > 0.8);
-  CHECK(ratio < 1.3);
+  must(defragment_now(machine));
+
+  CHECK(history_files_of(machine).empty());
+  const auto sizes = (*machine).sizes();
+  CHECK(sizes.file_bytes < sizes.in_use_bytes / 10 * 12);
+}
+
+TEST_CASE("The compactor commits nothing while no block is compacted", "[kvstore][history]") {
+  Machine machine = machine_with_value_files();
+  overwrite(machine, "k", 20);
+  const auto view = machine.view();
+  const std::atomic<bool> is_stopping = false;
+  int commits = 0;
+  const auto commit = [&](const mvcc::ValueCollector::Edit&) {
+    ++commits;
+    return view;
+  };
+  mvcc::HistoryTrimmer trimmer(
+      view->database(), {commit, [] {}}, [&] { return view->position(); }, is_stopping);
+  must(trimmer.remove_compacted());  // It looks for files that an earlier run has left.
+  commits = 0;
+
+  must(trimmer.remove_compacted());
+  must(trimmer.maybe_convert());
+
+  CHECK(commits == 0);
+}
+
+TEST_CASE("A hash notices a file that was deleted while the store has it open",
+          "[kvstore][history]") {
+  Machine machine = machine_with_value_files();
+  overwrite(machine, "k", 3);
+  must(machine.put("large", large_value(1)));
+  (void)hash_of(machine);
+  const std::string path =
+      files_of(machine, GENERATE(false, true) ? mvcc::kHistoryFile : mvcc::kValueFile).front();
+
+  must(machine.disk().remove_file(path));
+
+  CHECK_THROWS(hash_of(machine));
+  CHECK_THAT(machine.view()->database().verify_files().error().message(), Catch::Contains(path));
 }
 
 TEST_CASE("A compaction frees LevelDB's overwritten records, although it removes none",
@@ -193,7 +213,7 @@ TEST_CASE("A compaction frees LevelDB's overwritten records, although it removes
 
   compact_all(machine);
 
-  CHECK((*machine).sizes().in_use_bytes < kValueBytes * keys * 2);
+  CHECK(machine.view()->used_bytes() < kValueBytes * keys * 2);
 }
 
 TEST_CASE("After the loss of all history files, a compaction spares the new ones",

@@ -113,6 +113,7 @@ TEST_CASE("A deletion that comes during a defragmentation is carried out before 
        .renew_view = [&] { steps_left = 3; },  // the last thing before the merge
        .rewrite = [&](std::string_view) { left_at_pieces.push_back(steps_left); },
        .commit = [](const auto&) { return raftkit::Errc::not_supported; },  // no values to move
+       .position = [] { return mvcc::View::Position(); },
        .log = raftkit::null_log_sink(),
        .retry_after = {}});
 
@@ -128,12 +129,12 @@ TEST_CASE("The size in use of a small store falls with a compaction",
           "[kvstore][compaction][housekeeping]") {
   Machine machine;
   write_thirty_versions(machine);
-  const auto before = (*machine).sizes().in_use_bytes;
+  const auto before = machine.view()->used_bytes();
   const std::int64_t newest = machine.view()->revision();  // without holding the view
 
   compact_and_merge(machine, newest - GENERATE(0, 4));
 
-  CHECK((*machine).sizes().in_use_bytes < before / 4);
+  CHECK(machine.view()->used_bytes() < before / 4);
 }
 
 TEST_CASE("The space of a deletion comes back though it is carried out after later writes",
@@ -143,21 +144,21 @@ TEST_CASE("The space of a deletion comes back though it is carried out after lat
   machine.reopen();
   for (std::uint32_t i = 0; i < 30; ++i)
     must(machine.put("k" + std::to_string(i), raftkit::test::noise(20'000, i)));
-  const auto before = (*machine).sizes().in_use_bytes;
+  const auto before = machine.view()->used_bytes();
   const std::int64_t deleted_at = machine.view()->revision() + 1;
   machine.apply({command_of(delete_of("k", "l")), command_of(put_of("later", "1"))});
   machine.wait_until_compacted(0);
 
   compact_and_merge(machine, deleted_at);
 
-  CHECK((*machine).sizes().in_use_bytes < before / 4);
+  CHECK(machine.view()->used_bytes() < before / 4);
 }
 
 TEST_CASE("A merge waits for a view that postpones it, and then frees what that view kept",
           "[kvstore][compaction][housekeeping]") {
   Machine machine;
   write_thirty_versions(machine);
-  const auto before = (*machine).sizes().in_use_bytes;
+  const auto before = machine.view()->used_bytes();
   auto view = machine.view();
   auto postponed = view->database().postpone_merges();
   compact_and_merge(machine, view->revision());
@@ -169,7 +170,7 @@ TEST_CASE("A merge waits for a view that postpones it, and then frees what that 
   postponed.reset();
   defragmented.get_future().get();
 
-  CHECK((*machine).sizes().in_use_bytes < before / 4);
+  CHECK(machine.view()->used_bytes() < before / 4);
 }
 
 }  // namespace kvstore::test

@@ -114,6 +114,7 @@ class Machine {
     options.database.values = values_;
     options.database.history = history_;
     options.step_bytes = step_bytes_;
+    options.quota_bytes = quota_bytes_;
     auto opened = KvStateMachine::open(options);
     if (!opened) throw std::runtime_error(opened.error().message());
     machine_ = *std::move(opened);
@@ -136,6 +137,7 @@ class Machine {
   /// From the next open() on.
   void set_value_options(const mvcc::ValueOptions& values) { values_ = values; }
   void set_history_options(const mvcc::HistoryOptions& history) { history_ = history; }
+  void set_quota_bytes(std::uint64_t bytes) { quota_bytes_ = bytes; }
 
   /// Of the entries from now on.
   void set_term(std::uint64_t term) { term_ = raftkit::Term{term}; }
@@ -257,6 +259,7 @@ class Machine {
   std::size_t step_bytes_ = mvcc::StoreOptions().step_bytes;
   mvcc::ValueOptions values_;
   mvcc::HistoryOptions history_;
+  std::uint64_t quota_bytes_ = std::uint64_t{2} << 30;
   std::unique_ptr<KvStateMachine> machine_;
   std::uint64_t index_ = 0;
   raftkit::Term term_{1};

@@ -21,6 +21,9 @@ class TightMeter final : public Meter {
     room_ -= given;
     return {given};
   }
+  void visit() override { ++visits; }
+
+  std::size_t visits = 0;
 
  private:
   std::size_t room_;
@@ -37,7 +40,7 @@ class TightMeter final : public Meter {
       bytes += piece->view();
       continue;
     }
-    if (++pass % 3 == 0) message.forget();
+    if (++pass % 5 == 0) message.forget();
     TightMeter meter(room);
     if (auto read = message.read_more(*view(), meter); !read) return read.error();
   }

@@ -57,12 +57,12 @@ TEST_CASE("A compaction deletes the files that only history referred to", "[kvst
   Machine machine = machine_with_value_files();
   for (int i = 0; i <= 40; ++i)
     must(machine.put("k", large_value(i)));
-  const auto in_use = (*machine).sizes().in_use_bytes;
+  const auto in_use = machine.view()->used_bytes();
   auto reader = machine.view();
 
   compact_all(machine);
 
-  CHECK((*machine).sizes().in_use_bytes + 35 * kLargeValueBytes < in_use);
+  CHECK(machine.view()->used_bytes() + 35 * kLargeValueBytes < in_use);
   CHECK(evaluate(*reader, range_of("k", "", 2)).value().kvs(0).value() == large_value(0));
   reader.reset();
   CHECK(value_file_bytes(machine) == kLargeValueBytes);

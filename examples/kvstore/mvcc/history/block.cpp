@@ -8,13 +8,10 @@ namespace kvstore::mvcc {
 
 namespace {
 
-// A block that has reached this size takes no further put.
-constexpr std::size_t kFullBlockBytes = std::size_t{64} << 10;
-constexpr std::size_t kMaxBlockBytes = 2 * kFullBlockBytes;
-
-// What a record takes in a compressed table besides the key and the value.
-constexpr std::size_t kChangeRecordBytes = 10;
-constexpr std::size_t kVersionRecordBytes = 20;
+// A revision that has reached this size in a block adds no further put.
+constexpr std::size_t kMaxRevisionBytes = 4096;
+// That of the format, which has room for the larger revisions of 0.6.0.
+constexpr std::size_t kMaxBlockBytes = std::size_t{128} << 10;
 
 constexpr unsigned kVarintBits = 7;
 constexpr std::uint64_t kVarintGoesOn = 1U << kVarintBits;
@@ -73,7 +70,7 @@ class BlockFields {
 }  // namespace
 
 bool BlockBuilder::has_room() const {
-  return plain_.size() < kFullBlockBytes;
+  return plain_.size() - ended_bytes_ < kMaxRevisionBytes;
 }
 
 void BlockBuilder::add(const RecordedPut& put) {
@@ -92,33 +89,18 @@ void BlockBuilder::add(const RecordedPut& put) {
   if (put.replaced) {
     append_varint(plain_, put.replaced->info.lease);
     append_sized(plain_, put.replaced->value);
-    current_.text_bytes += put.now.key.size() + put.replaced->value.size();
-    current_.record_bytes += kVersionRecordBytes;
   }
-  if (!put.is_in_tables()) {
-    current_.text_bytes += put.now.key.size();
-    current_.record_bytes += kChangeRecordBytes;
-  }
-  current_.bytes = plain_.size();
-  current_.revision = put.revision();
+  revision_ = put.revision();
 }
 
-void BlockBuilder::rollback() {
-  current_ = ended_;
-  plain_.resize(current_.bytes);
+void BlockBuilder::end_revision() {
+  if (std::exchange(ended_bytes_, plain_.size()) < plain_.size()) ended_revision_ = revision_;
 }
 
 BlockBuilder::Built BlockBuilder::build() {
-  const Mark taken = std::exchange(ended_, {});
-  Built built;
-  snappy::Compress(plain_.data(), taken.bytes, &built.bytes);
-  built.last_revision = taken.revision;
-  built.counted_bytes =
-      1 + taken.record_bytes + taken.text_bytes * built.bytes.size() / taken.bytes;
-  plain_.erase(0, taken.bytes);
-  current_.bytes -= taken.bytes;
-  current_.text_bytes -= taken.text_bytes;
-  current_.record_bytes -= taken.record_bytes;
+  Built built = {{}, ended_revision_};
+  snappy::Compress(plain_.data(), ended_bytes_, &built.bytes);
+  plain_.erase(0, std::exchange(ended_bytes_, 0));
   return built;
 }
 

@@ -36,35 +36,26 @@ class BlockBuilder {
   struct Built {
     std::string bytes;
     std::int64_t last_revision = 0;
-    /// An estimate of what the tables would need for these puts, and at least 1. The
-    /// quota counts this, because a member that gets a snapshot has the same history in its tables.
-    std::uint64_t counted_bytes = 0;
   };
 
   /// Whether the current revision may add another put. A reader unpacks a whole block to find one
   /// key, so the rest of a large revision goes to the tables.
   [[nodiscard]] bool has_room() const;
   void add(const RecordedPut& put);
-  void end_revision() { ended_ = current_; }
+  void end_revision();
   /// Forgets the puts since the last end_revision().
-  void rollback();
+  void rollback() { plain_.resize(ended_bytes_); }
 
   /// The size of the revisions that have ended, before compression.
-  [[nodiscard]] std::size_t ended_bytes() const { return ended_.bytes; }
+  [[nodiscard]] std::size_t ended_bytes() const { return ended_bytes_; }
   /// Takes these revisions out. There must be one.
   [[nodiscard]] Built build();
 
  private:
-  struct Mark {
-    std::size_t bytes = 0;
-    std::size_t text_bytes = 0;    // of the keys and values that the tables would have
-    std::size_t record_bytes = 0;  // of the rest of those records
-    std::int64_t revision = 0;
-  };
-
   std::string plain_;
-  Mark current_;
-  Mark ended_;
+  std::int64_t revision_ = 0;  // of the last put
+  std::size_t ended_bytes_ = 0;
+  std::int64_t ended_revision_ = 0;
 };
 
 /// A block that has been read. Owner: one thread at a time.

@@ -17,7 +17,8 @@ namespace kvstore::mvcc {
 struct BlockPlace {
   std::int64_t last_revision = 0;
   ValueRef ref;
-  std::uint64_t counted_bytes = 0;  ///< as in BlockBuilder::Built
+  /// Its part of View::used_bytes(), and at least 1. The quota of 0.6.0 counts this.
+  std::uint64_t counted_bytes = 0;
 };
 
 /// A seek to this key finds the only block that can hold `revision`.

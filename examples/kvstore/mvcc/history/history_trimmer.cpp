@@ -20,41 +20,34 @@ constexpr std::size_t kBlocksPerStep = 128;
 
 HistoryTrimmer::HistoryTrimmer(Database& database,
                                ValueCollector::Hooks hooks,
+                               Position position,
                                const std::atomic<bool>& is_stopping)
     : database_(database),
       files_(database.history_files()),
       hooks_(std::move(hooks)),
+      position_(std::move(position)),
       is_stopping_(is_stopping) {}
 
 Result<bool> HistoryTrimmer::remove_compacted() {
   // Watchers may begin at the compacted revision, so its block stays.
-  const auto is_compacted = [](const Writer& writer, const BlockPlace& block) {
-    return block.last_revision < writer.compacted();
-  };
+  const std::int64_t compacted = position_().compacted;
   const std::int64_t first_before = first_revision_;
   Result<bool> has_more = true;
   while (has_more && *has_more)
-    has_more = step(is_compacted, 0);
+    has_more = step(compacted, 0);
   if (!has_more) return has_more;
   if (auto deleted = delete_unused_files(); !deleted) return deleted.error();
   return first_revision_ != first_before;
 }
 
 Result<void> HistoryTrimmer::maybe_convert() {
-  return move_into_tables(
-      [](const Writer& writer, const BlockPlace&) { return !writer.keeps_history_files(); },
-      kFreeFilesForConversion);
+  const View::Position now = position_();
+  if (database_.history_options().has_files && now.allows_value_files()) return {};
+  return move_into_tables(now.revision + 1, kFreeFilesForConversion);
 }
 
 Result<void> HistoryTrimmer::defragment() {
-  const auto front = read_front();
-  if (!front) return front.error();
-  if (front->empty() || front->front().ref.offset == 0) return {};
-  const auto moved = move_into_tables(
-      [file = front->front().ref.file](const Writer&, const BlockPlace& block) {
-        return block.ref.file == file;
-      },
-      2);  // LevelDB's log and a table
+  const auto moved = move_into_tables(position_().revision + 1, 2);  // LevelDB's log and a table
   return moved || moved.error() == Errc::out_of_space ? Result<void>() : moved;
 }
 
@@ -73,15 +66,15 @@ Result<std::vector<BlockPlace>> HistoryTrimmer::read_front() const {
   return blocks;
 }
 
-Result<bool> HistoryTrimmer::step(const MustGo& must_go, std::uint64_t free_files) {
+Result<bool> HistoryTrimmer::step(std::int64_t end, std::uint64_t free_files) {
   if (is_stopping_) return Errc::stopped;
   const auto front = read_front();
   if (!front) return front.error();
-  if (front->empty()) return false;
+  if (front->empty() || front->front().last_revision >= end) return false;
   std::int64_t first_revision = first_revision_;
   const auto committed = hooks_.commit([&](Writer& writer) -> Result<void> {
     for (const BlockPlace& block : *front) {
-      if (!must_go(writer, block)) break;
+      if (block.last_revision >= end) break;
       const bool is_copied = block.last_revision >= writer.compacted();
       if (auto fits = is_copied ? files_.check_space(free_files) : Result<void>(); !fits)
         return fits;
@@ -92,12 +85,14 @@ Result<bool> HistoryTrimmer::step(const MustGo& must_go, std::uint64_t free_file
     return {};
   });
   if (!committed) return committed.error();
-  return std::exchange(first_revision_, first_revision) != first_revision;
+  first_revision_ = first_revision;
+  may_have_unused_files_ = true;
+  return true;
 }
 
-Result<void> HistoryTrimmer::move_into_tables(const MustGo& must_go, std::uint64_t free_files) {
+Result<void> HistoryTrimmer::move_into_tables(std::int64_t end, std::uint64_t free_files) {
   for (;;) {
-    const auto has_more = step(must_go, free_files);
+    const auto has_more = step(end, free_files);
     if (!has_more) return has_more.error();
     if (!*has_more) return {};
     // A large conversion needs the disk space of the files that it has emptied.
@@ -107,7 +102,7 @@ Result<void> HistoryTrimmer::move_into_tables(const MustGo& must_go, std::uint64
 }
 
 Result<void> HistoryTrimmer::delete_unused_files() {
-  if (!files_.has_files()) return {};
+  if (!may_have_unused_files_ || !files_.has_files()) return {};
   std::vector<std::uint32_t> unused;
   // No writer is between an append and its commit now, so the index has all blocks.
   auto committed = hooks_.commit([&](Writer&) -> Result<void> {
@@ -125,6 +120,7 @@ Result<void> HistoryTrimmer::delete_unused_files() {
     return sealed ? Result<void>() : sealed.error();
   });
   if (!committed) return committed.error();
+  may_have_unused_files_ = !unused.empty();
   if (unused.empty()) return {};
   // Otherwise a power cut could bring back records that refer to these files.
   if (auto synced = database_.sync(); !synced) return synced;
@@ -133,6 +129,7 @@ Result<void> HistoryTrimmer::delete_unused_files() {
     return {};
   });
   if (!committed) return committed.error();
+  may_have_unused_files_ = false;
   files_.delete_retired();
   return {};
 }

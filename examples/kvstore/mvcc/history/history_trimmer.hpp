@@ -21,8 +21,12 @@ namespace kvstore::mvcc {
 /// Owner: the compactor's thread.
 class HistoryTrimmer {
  public:
+  /// Returns where the store stands now.
+  using Position = std::function<View::Position()>;
+
   HistoryTrimmer(Database& database,
                  ValueCollector::Hooks hooks,
+                 Position position,
                  const std::atomic<bool>& is_stopping);
 
   /// Removes the blocks that are compacted. It does not read them, so they may be damaged. Returns
@@ -30,27 +34,27 @@ class HistoryTrimmer {
   [[nodiscard]] raftkit::Result<bool> remove_compacted();
   /// Moves all blocks into the tables if the store must not keep history files.
   [[nodiscard]] raftkit::Result<void> maybe_convert();
-  /// Moves the rest of a file that is partly compacted into the tables, if the disk has the space.
+  /// Moves the blocks that exist now into the tables, which have each value once, as far as the
+  /// disk has the space.
   [[nodiscard]] raftkit::Result<void> defragment();
 
  private:
-  using MustGo = std::function<bool(const Writer&, const BlockPlace&)>;
-
   /// The oldest blocks, as many as one step removes.
   [[nodiscard]] raftkit::Result<std::vector<BlockPlace>> read_front() const;
-  /// Removes blocks up to the first one that may stay. Returns whether there may be more. A block
-  /// that is not compacted needs disk space for `free_files`.
-  [[nodiscard]] raftkit::Result<bool> step(const MustGo& must_go, std::uint64_t free_files);
-  [[nodiscard]] raftkit::Result<void> move_into_tables(const MustGo& must_go,
-                                                       std::uint64_t free_files);
+  /// Removes blocks that end before `end`, and returns whether there may be more. A block that is
+  /// not compacted needs disk space for `free_files`.
+  [[nodiscard]] raftkit::Result<bool> step(std::int64_t end, std::uint64_t free_files);
+  [[nodiscard]] raftkit::Result<void> move_into_tables(std::int64_t end, std::uint64_t free_files);
   [[nodiscard]] raftkit::Result<void> delete_unused_files();
 
   Database& database_;
   ValueLog& files_;
   const ValueCollector::Hooks hooks_;
+  const Position position_;
   const std::atomic<bool>& is_stopping_;
   // No block ends before this revision. A seek to the beginning would pass all removed records.
   std::int64_t first_revision_ = 0;
+  bool may_have_unused_files_ = true;  // The last run may have left some.
 };
 
 }  // namespace kvstore::mvcc

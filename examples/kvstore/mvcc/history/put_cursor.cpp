@@ -34,21 +34,11 @@ void PutCursor::read() {
   at_ = count_ = 0;
   if (!index_->status().ok()) outcome_ = view_.database().error(index_->status());
   if (!index_->Valid() || !view(index_->key()).starts_with(kBlockTable)) return;
+  ++reads_;
   const ValueFiles& files = view_.history_files();
   const auto place = decode_block_place(files, view(index_->key()), view(index_->value()));
   outcome_ = place ? read_block(files, *place, block_) : place.error();
   if (outcome_) count_ = block_.puts().size();
-}
-
-std::optional<KeyValueView> PutCursor::find_earlier(const KeyValueView& later,
-                                                    std::int64_t revision) {
-  for (std::int64_t written = later.info.mod_revision;; written = now().previous) {
-    seek(written);
-    while (!at_end() && now().revision() == written && now().now.key != later.key)
-      next();
-    if (at_end() || now().revision() != written || !now().replaced) return std::nullopt;
-    if (now().previous <= revision) return now().replaced;
-  }
 }
 
 }  // namespace kvstore::mvcc

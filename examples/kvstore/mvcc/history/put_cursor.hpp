@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <optional>
 
 #include <leveldb/iterator.h>
 
@@ -29,10 +28,8 @@ class PutCursor {
   [[nodiscard]] const RecordedPut& now() const { return block_.puts()[at_]; }
   [[nodiscard]] const raftkit::Result<void>& outcome() const { return outcome_; }
 
-  /// Returns what the key of `later` was at `revision`, which is before `later` was written. It
-  /// follows the key's puts backwards, and finds nothing if the tables have one of them instead.
-  [[nodiscard]] std::optional<KeyValueView> find_earlier(const KeyValueView& later,
-                                                         std::int64_t revision);
+  /// The number of blocks that it has read.
+  [[nodiscard]] std::size_t reads() const { return reads_; }
 
  private:
   void read();
@@ -42,6 +39,7 @@ class PutCursor {
   Block block_;
   std::size_t count_ = 0;  // of the puts in block_; 0 at the end
   std::size_t at_ = 0;
+  std::size_t reads_ = 0;
   raftkit::Result<void> outcome_;
 };
 

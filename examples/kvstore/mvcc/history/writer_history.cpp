@@ -10,10 +10,6 @@ namespace kvstore::mvcc {
 
 using raftkit::Result;
 
-bool Writer::keeps_history_files() const {
-  return database_->history_options().has_files && position_.allows_value_files();
-}
-
 bool Writer::fits_into_block(const KeyValueView& version) const {
   // The garbage collector moves large values, so only a table can refer to one.
   const std::size_t large = database_->values().options().separate_bytes;
@@ -23,7 +19,9 @@ bool Writer::fits_into_block(const KeyValueView& version) const {
 
 void Writer::record_put(const KeyValue& next, const KeyValue* previous) {
   RecordedPut put = {sub_, next.view(), previous != nullptr ? previous->info.mod_revision : 0, {}};
-  const bool is_recorded = keeps_history_files() && block_.has_room() && fits_into_block(put.now);
+  const bool is_recorded = database_->history_options().has_files &&
+                           position_.allows_value_files() && block_.has_room() &&
+                           fits_into_block(put.now);
   if (is_recorded && previous != nullptr && fits_into_block(previous->view()) &&
       put.previous != put.revision() &&
       previous->info.version % database_->history_options().versions_per_anchor != 0)
@@ -46,9 +44,10 @@ void Writer::store_block() {
     outcome_ = ref.error();
     return;
   }
-  batch_.Put(block_key(block.last_revision),
-             encode(BlockPlace{block.last_revision, *ref, block.counted_bytes}));
-  position_.history_bytes += block.counted_bytes;
+  // Most values are in two blocks, and would be in the tables once.
+  const BlockPlace place = {block.last_revision, *ref, 1 + block.bytes.size() / 2};
+  batch_.Put(block_key(block.last_revision), encode(place));
+  position_.history_bytes += place.counted_bytes;
   position_.newest_history_file = ref->file;
   has_changed_blocks_ = true;
 }

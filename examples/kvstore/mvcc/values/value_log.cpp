@@ -41,7 +41,7 @@ Result<std::unique_ptr<ValueLog>> ValueLog::open(Disk& disk,
   }
   log->files_ = std::make_shared<const ValueFiles>(std::move(files));
   // The first garbage collection counts the garbage. Until then assume the most that there can be,
-  // so that a restart does not push the store over its quota.
+  // so that a restart does not make View::used_bytes() jump.
   log->garbage_bytes_ = log->bytes_ / 2;
   return log;
 }
