@@ -23,6 +23,10 @@ class KeysInOrder final : public KeyList {
   KeysInOrder(RangeRequest request, KeySpace keys, int field, std::size_t enough_bytes)
       : KeyList(std::move(request), std::move(keys), field), enough_bytes_(enough_bytes) {}
 
+  [[nodiscard]] std::shared_ptr<Items> copy() const override {
+    return std::make_shared<KeysInOrder>(*this);
+  }
+
   Result<void> write(PieceWriter& out) override {
     std::string cut_key;
     std::int64_t count = 0;
@@ -84,6 +88,9 @@ class SortedKeys final : public KeyList {
     return {};
   }
 
+  [[nodiscard]] std::shared_ptr<Items> copy() const override {
+    return std::make_shared<SortedKeys>(*this);
+  }
   [[nodiscard]] std::size_t cached_bytes() const override { return window_.bytes; }
   void forget() override {
     if (!window_.keys.empty()) next_ = place_of(std::move(window_.keys.front()));

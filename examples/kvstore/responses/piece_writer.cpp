@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "raftkit/crc32c.hpp"
+
 #include "proto/rpc.pb.h"
 #include "state_machine/field_encoding.hpp"
 #include "state_machine/limits.hpp"
@@ -53,7 +55,7 @@ void PieceWriter::write_key_value(int field, const mvcc::KeyValueView& version) 
             .number(Fields::kVersionFieldNumber, version.info.version)
             .length(Fields::kValueFieldNumber, version.value_size())
             .view());
-  version.is_loaded() ? write(version.value) : write_from_file(version);
+  version.is_loaded() ? write_from_memory(version.value) : write_from_file(version);
   if (version.info.lease != 0)
     write(FieldHeads().number(Fields::kLeaseFieldNumber, version.info.lease).view());
 }
@@ -66,6 +68,22 @@ void PieceWriter::write_across_pieces(std::string_view bytes) {
     std::memcpy(place.data(), bytes.data(), place.size());
     bytes.remove_prefix(place.size());
   }
+}
+
+/// Another view may have the value in a file, or have had it there. The checksum therefore always
+/// covers the part that was sent.
+void PieceWriter::write_from_memory(std::string_view value) {
+  if (value.size() <= free_.size() && skip_ == 0) return write(value);
+  if (is_cut_) return;
+  const auto checksum_of = [&](std::size_t bytes) {
+    return raftkit::crc32c(std::as_bytes(std::span(value.substr(0, bytes))));
+  };
+  const std::size_t sent = std::min(skip_, value.size());
+  if (sent > 0 && sent < value.size() && checksum_of(sent) != checksum_)
+    outcome_ = raftkit::Error(raftkit::Errc::unavailable, "the store has changed under a response");
+  const std::size_t before = kept_bytes();
+  write(value);
+  if (is_cut_) checksum_ = checksum_of(sent + kept_bytes() - before);
 }
 
 /// A wrong checksum shows only at the value's end. The message then stays incomplete, so no client

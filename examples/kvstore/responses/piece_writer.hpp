@@ -75,6 +75,7 @@ class PieceWriter {
   [[nodiscard]] bool begin_item(std::size_t bytes);
   [[nodiscard]] std::size_t kept_bytes() const { return allocated_bytes_ - free_.size(); }
   void write_across_pieces(std::string_view bytes);
+  void write_from_memory(std::string_view value);
   void write_from_file(const mvcc::KeyValueView& version);
   /// Returns how many of the next `bytes` an earlier pass has written.
   [[nodiscard]] std::size_t skip(std::size_t bytes);

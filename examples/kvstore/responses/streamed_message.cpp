@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "state_machine/field_encoding.hpp"
+#include "state_machine/request_error.hpp"
 
 namespace kvstore {
 
@@ -52,12 +53,26 @@ std::optional<Bytes> StreamedMessage::take() {
   return piece;
 }
 
+StreamedMessage StreamedMessage::copy() {
+  forget();
+  StreamedMessage twin = *this;
+  for (Part& part : twin.parts_) {
+    if (part.items != nullptr) part.items = part.items->copy();
+  }
+  return twin;
+}
+
 Result<void> StreamedMessage::read_more(const mvcc::View& view, Meter& meter) {
+  if (parts_.front().view != view.serial()) {
+    if (view.compacted() > oldest_revision_) return make_error(RequestError::compacted);
+    parts_.front().items->forget();
+  }
   PieceWriter out(view, meter, parts_.front().cut);
   return pass(parts_.begin(), out);
 }
 
 Result<void> StreamedMessage::pass(Parts::iterator part, PieceWriter& out) {
+  part->view = out.view().serial();
   if (auto written = part->items->write(out); !written) return written;
   std::vector<Bytes> pieces;
   const auto cut = out.finish(pieces);

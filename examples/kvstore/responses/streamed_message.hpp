@@ -18,11 +18,11 @@
 namespace kvstore {
 
 /// A list of keys or events that remembers where its last pass was cut. Every pass must show the
-/// same items, also in a newer view. Owner: one thread at a time.
+/// same items, also in another view, which may have the values in other places. Only what forget()
+/// drops may depend on those. Owner: one thread at a time.
 class Items {
  public:
   Items() = default;
-  Items(const Items&) = delete;
   Items& operator=(const Items&) = delete;
   Items(Items&&) = delete;
   Items& operator=(Items&&) = delete;
@@ -30,11 +30,16 @@ class Items {
 
   /// Makes one pass. If the meter throws, the pass can be repeated. Errors: io_error, corrupt_data.
   [[nodiscard]] virtual raftkit::Result<void> write(PieceWriter& out) = 0;
+  /// Returns a list that goes on at the same place.
+  [[nodiscard]] virtual std::shared_ptr<Items> copy() const = 0;
   /// The memory that it keeps between passes to save time, and that forget() frees.
   [[nodiscard]] virtual std::size_t cached_bytes() const { return 0; }
   virtual void forget() {}
   /// The size of what it has copied from the request.
   [[nodiscard]] virtual std::size_t request_bytes() const { return 0; }
+
+ protected:
+  Items(const Items&) = default;
 };
 
 /// Protobuf parses concatenated messages as one message with the fields of all, so a message can be
@@ -64,7 +69,10 @@ class StreamedMessage {
   [[nodiscard]] bool is_taken() const { return parts_.empty(); }
   /// Removes the next piece, or returns nothing if read_more() must come first.
   [[nodiscard]] std::optional<raftkit::Bytes> take();
-  /// Reads at least one piece. Errors: as append().
+  /// Returns a message with the same remaining bytes. It shares those that are in memory.
+  [[nodiscard]] StreamedMessage copy();
+  /// Reads at least one piece. Errors: as append() · RequestError::compacted: `view` lacks the
+  /// oldest revision.
   [[nodiscard]] raftkit::Result<void> read_more(const mvcc::View& view, Meter& meter);
 
   /// See Items.
@@ -81,6 +89,7 @@ class StreamedMessage {
     raftkit::Bytes bytes;
     std::shared_ptr<Items> items = nullptr;
     PieceWriter::Cut cut = {};
+    std::uint64_t view = 0;  ///< View::serial() of the last pass
   };
   using Parts = std::list<Part>;
 

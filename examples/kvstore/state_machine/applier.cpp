@@ -52,6 +52,18 @@ bool is_understood(const Command& command) {
          FeatureLevelChange::Action_IsValid(change.action());
 }
 
+/// Returns the oldest revision that a range of `request` names, if that is below `oldest`.
+std::int64_t oldest_revision_in(const etcdserverpb::TxnRequest& request, std::int64_t oldest) {
+  for (const auto* branch : {&request.success(), &request.failure()}) {
+    for (const etcdserverpb::RequestOp& each : *branch) {
+      if (each.request_range().revision() > 0)
+        oldest = std::min(oldest, each.request_range().revision());
+      if (each.has_request_txn()) oldest = oldest_revision_in(each.request_txn(), oldest);
+    }
+  }
+  return oldest;
+}
+
 /// The other members carry the command out, so this one would differ from them if it went on.
 raftkit::Error too_old_for(const raftkit::EntryId& entry) {
   return {raftkit::Errc::not_supported,
@@ -89,7 +101,11 @@ Result<Bytes> Applier::apply(const raftkit::Command& entry) {
   if (writer_.take_has_spoiled_response() && result && !is_refused)
     return encode_refusal(RequestError::damaged_response);
   if (!result || is_refused || meter.omitted_bytes() == 0) return result;
-  if (next_view_ == nullptr) next_view_ = std::make_shared<mvcc::KeptView>();
+  if (next_view_ == nullptr) {
+    next_view_ = std::make_shared<mvcc::KeptView>();
+    oldest_deferred_ = revision_before;
+  }
+  oldest_deferred_ = oldest_revision_in(command.txn(), oldest_deferred_);
   return deferral_.responses.add({entry.payload, *std::move(result), revision_before, next_view_});
 }
 
@@ -261,7 +277,8 @@ Result<void> Applier::commit(std::uint64_t applied) {
   auto written = store_.commit(writer_, applied);
   if (written && next_view_ != nullptr) {
     const auto view = store_.view();
-    deferral_.views.keep(std::exchange(next_view_, nullptr), view, view->compacted());
+    deferral_.views.keep(
+        std::exchange(next_view_, nullptr), view, std::max(view->compacted(), oldest_deferred_));
   }
   return written;
 }

@@ -82,6 +82,7 @@ class Applier {
   OperationCounts& counts_;
   const Deferral deferral_;
   std::shared_ptr<mvcc::KeptView> next_view_;  // of the deferred responses since the last commit
+  std::int64_t oldest_deferred_ = 0;           // the oldest revision that those responses read
   mvcc::PriorityMutex::Lock write_lock_;
   mvcc::Writer writer_;
   LeaseCommands leases_{writer_};

@@ -48,6 +48,10 @@ class EventList final : public Items {
     return read;
   }
 
+  [[nodiscard]] std::shared_ptr<Items> copy() const override {
+    return std::make_shared<EventList>(*this);
+  }
+
   /// After the first pass: where the next fragment begins, if there is one.
   [[nodiscard]] const std::optional<ChangeCursor::Place>& next_fragment() const {
     return next_fragment_;

@@ -1,4 +1,7 @@
 // A response that is sent in pieces has the bytes of one that is built whole.
+#include <array>
+#include <utility>
+
 #include <catch2/catch.hpp>
 
 #include "large_values.hpp"
@@ -14,13 +17,18 @@ namespace {
 
 using raftkit::Result;
 
-/// Two stores with the same history. One of them defers every response that has a key.
+/// Stores with the same history in different places. One of them defers every response that has a
+/// key.
 class Twins {
  public:
   Twins(std::uint64_t seed, std::size_t step_bytes) : random(seed) {
-    for (Machine* machine : {&whole, &streamed}) {
-      machine->set_step_bytes(step_bytes);
-      machine->set_value_options(kSmallValueFiles);
+    streamed.set_step_bytes(step_bytes);
+    streamed.set_value_options(kSmallValueFiles);
+    whole.set_step_bytes(step_bytes);
+    whole.set_value_options({.separate_bytes = 1, .file_bytes = 3 * kLargeValueBytes});
+    in_tables_.set_value_options({.separate_bytes = kNoLimit});
+    in_tables_.set_history_options({.has_files = false});
+    for (Machine* machine : machines_) {
       machine->reopen();
       allow_value_files(*machine);
       for (std::int64_t lease = 1; lease <= 3; ++lease)
@@ -40,7 +48,13 @@ class Twins {
     return command_of(validate(put) ? put_of("a") : put);
   }
 
-  /// Others write between the passes, and each pass gets the newest view.
+  /// Returns the results of `whole` and `streamed` for the first command.
+  std::pair<raftkit::Bytes, raftkit::Bytes> apply(const std::vector<Command>& batch) {
+    in_tables_.apply(batch);
+    return {whole.apply(batch).front(), streamed.apply(batch).front()};
+  }
+
+  /// Others write after the first pass, and each further pass reads another store.
   template <class Request>
   Result<std::string> stream(const Request& request, const mvcc::View& view) {
     const std::size_t room = random.below(2) == 0 ? 1 + random.below(40) : 300 + random.below(3000);
@@ -48,13 +62,10 @@ class Twins {
     auto message = KvResponses(view, meter, {}).of(request);
     if (!message) return message.error();
     passes += message->oldest_revision() ? 1 : 0;
-    for (std::uint64_t writes = random.below(3); writes > 0; --writes) {
-      const Command command = any_write();
-      whole.apply({command});
-      streamed.apply({command});
-    }
+    for (std::uint64_t writes = random.below(3); writes > 0; --writes)
+      apply({any_write()});
     return drain(
-        *message, [this] { return streamed.view(); }, room);
+        *message, [this] { return machines_.at(++turn_ % machines_.size())->view(); }, room);
   }
 
   RandomRequests random;
@@ -63,6 +74,9 @@ class Twins {
   int passes = 0;  ///< The responses that have needed more than one.
 
  private:
+  Machine in_tables_;
+  std::array<Machine*, 3> machines_ = {&whole, &streamed, &in_tables_};
+  std::size_t turn_ = 0;
   int values_ = 0;
 };
 
@@ -106,8 +120,7 @@ TEST_CASE("The deferred response to a write equals the one that its command buil
   for (int round = 0; round < 2500; ++round) {
     const std::vector<Command> batch = {twins.any_write(), twins.any_write()};
     INFO(batch.front().DebugString());
-    const raftkit::Bytes whole = twins.whole.apply(batch).front();
-    const raftkit::Bytes result = twins.streamed.apply(batch).front();
+    const auto [whole, result] = twins.apply(batch);
     const DeferredResponse deferred = (*twins.streamed).deferred_responses().remove(result);
     if (deferred.view == nullptr) {
       REQUIRE(result == whole);
@@ -116,6 +129,40 @@ TEST_CASE("The deferred response to a write equals the one that its command buil
     }
   }
   CHECK(twins.passes > 100);
+}
+
+TEST_CASE("A response does not go on in a view that lacks its revision", "[kvstore][responses]") {
+  Machine machine = machine_with_value_files();
+  must(machine.put("k", large_value(1)));
+  TightMeter meter(100);
+  auto message = KvResponses(*machine.view(), meter, {}).of(everything()).value();
+  must(machine.put("k", large_value(2)));
+  compact_all(machine);
+
+  const auto rest = drain(
+      message, [&] { return machine.view(); }, 100);
+
+  CHECK(refusal(rest) == RequestError::compacted);
+}
+
+TEST_CASE("A deferred response outlives a compaction of what it does not read",
+          "[kvstore][responses]") {
+  Machine machine = machine_with_value_files();
+  (*machine).defer_responses_above(0);
+  for (int number = 0; number < 5; ++number)
+    must(machine.put("k", large_value(number)));
+  const std::int64_t oldest = GENERATE(3, 6);
+  const auto results = machine.apply(
+      {command_of(Txn().then(put_of("a")).then(range_of("k", "", oldest)).request())});
+  const DeferredResponse deferred = (*machine).deferred_responses().remove(results.front());
+
+  must(machine.compact(4));
+  for (int second = 0; second < 60; ++second) {
+    (*machine).kept_views().tick(
+        std::chrono::steady_clock::time_point(std::chrono::seconds(second)), [] { return false; });
+  }
+
+  CHECK((deferred.view->use() != nullptr) == (oldest >= 4));
 }
 
 TEST_CASE("Ranges that are sorted by value keep no value between their passes",

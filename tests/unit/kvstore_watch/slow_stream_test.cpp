@@ -1,9 +1,12 @@
 // Clients that do not read.
+#include <algorithm>
+#include <iterator>
 #include <numeric>
 
 #include <catch2/catch.hpp>
 
 #include "support/heap.hpp"
+#include "unit/kvstore/large_values.hpp"
 #include "watch/outbox.hpp"
 #include "watching.hpp"
 
@@ -132,6 +135,40 @@ TEST_CASE("A revision that is streamed has the fragments of one that is loaded",
   const Texts loaded = fragments(1'000'000);
   CHECK(loaded.size() > 10);
   CHECK(fragments(1) == loaded);
+}
+
+TEST_CASE("A streamed revision goes on in a store that has its values in other places",
+          "[watch][slow]") {
+  const auto events = [](std::size_t loaded_bytes) {
+    Watched watched([&](DispatcherOptions& options) {
+      options.held_history_bytes = options.small_message_bytes = loaded_bytes;
+    });
+    Machine twin = machine_with_value_files();  // The other has all in its tables.
+    for (Machine* machine : {&watched.machine, &twin}) {
+      for (int round = 0; round < 2; ++round) {
+        Txn puts;
+        for (int key = 10; key < 30; ++key)
+          puts.then(put_of(std::to_string(key), key % 2 == 0 ? large_value(key + round) : "small"));
+        must(machine->txn(puts));
+      }
+      must(machine->erase("1", "3"));
+    }
+    Client client(*watched.dispatcher);
+    client.twin = &twin;
+    client.create(with_previous(watch_of("1", "3", 2)));
+    Texts texts;
+    for (int round = 0; round < 4; ++round) {
+      watched.reads.run_all();
+      std::ranges::copy(client.take_all(), std::back_inserter(texts));
+    }
+    CHECK(client.large_revisions == (loaded_bytes == 1 ? 3 : 0));
+    std::string joined;
+    for (const std::string& text : texts)
+      joined += text.substr(text.find(' '));
+    return joined;
+  };
+
+  CHECK(events(1) == events(1'000'000));
 }
 
 TEST_CASE("A message may be larger than what may wait", "[watch][slow]") {

@@ -157,11 +157,15 @@ class Client {
   [[nodiscard]] int calls() const { return calls_; }
 
   int large_revisions = 0;  ///< that it has taken
+  /// If it is set, every other pass over a large revision reads this store with the same history.
+  const Machine* twin = nullptr;
 
  private:
   void read_large(const watch::LargeRevision& revision, const std::string& head) {
     const std::size_t room = ++large_revisions % 2 == 0 ? 7 : 1000;
-    const auto view = [&] { return revision.view->use(); };
+    const auto view = [&, pass = std::make_shared<int>()] {
+      return twin != nullptr && ++*pass % 2 == 0 ? twin->view() : revision.view->use();
+    };
     const MessageSource next = revision.messages(head);
     for (bool has_more = true; has_more;) {
       TightMeter meter(room);
