@@ -15,7 +15,7 @@ quick_test_packages=(catch2 librapidcheck-dev libprotobuf-dev libgrpc++-dev prot
   python3 git patch curl)
 # All tests.
 test_packages=(
-  "${quick_test_packages[@]}" golang-go golang-etcd-server-dev
+  "${quick_test_packages[@]}" golang-go golang-etcd-server-dev python3-etcd3gw
   clang-format clang-tidy systemd systemd-container jq shellcheck e2fsprogs iproute2
   faketime nftables strace make file dpkg-dev mount openssl doxygen
   spin # for tests/model

@@ -146,4 +146,5 @@ judged_by(gateway 200)
 judged_by(go_clients 300 --program ${RAFTKIT_GO_CLIENTS} NEEDS go-programs)
 set_tests_properties(cluster/go_clients PROPERTIES RUN_SERIAL ON)  # Its judges expect no election but those that they ask for.
 judged_by(npm_clients 300)
+judged_by(python_clients 300)
 judged_by(auth_clients 300 --program ${RAFTKIT_GO_CLIENTS} NEEDS go-programs)

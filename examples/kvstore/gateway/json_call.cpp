@@ -25,7 +25,8 @@ JsonCall::JsonCall(Executor executor,
       metadata_(std::move(caller.metadata)),
       response_(response),
       readers_(readers),
-      output_(std::move(output)) {}
+      output_(std::move(output)),
+      needs_lengths_(output_->reply() != nullptr && output_->reply()->needs_lengths()) {}
 
 std::string_view JsonCall::metadata(std::string_view name) const {
   const auto found = std::find_if(
@@ -47,8 +48,15 @@ void JsonCall::begin_message(std::size_t bytes) {
   if (is_unary_) observed_.begin_response();
 }
 
+Call::TextCounter JsonCall::text_counter(std::size_t message_bytes) const {
+  if (!needs_lengths_ || message_bytes <= Readers::kSmallBytes) return {};
+  return json::TextCounter(response_, message_bytes);
+}
+
 void JsonCall::send_piece(const Bytes& piece) {
-  add({piece, std::exchange(next_message_bytes_, std::nullopt)});
+  add({piece,
+       std::exchange(next_message_bytes_, std::nullopt),
+       std::exchange(next_text_bytes_, 0)});
 }
 
 void JsonCall::release_request() {
@@ -126,6 +134,9 @@ bool JsonCall::convert(std::size_t most_bytes) {
     if (const auto bytes = std::exchange(next.message_bytes, std::nullopt)) {
       printer_.emplace(response_, *bytes, text_.text);
       is_small_ = *bytes <= Readers::kSmallBytes;
+      const auto count =
+          next.text_bytes == 0 && *bytes > most_bytes ? text_counter(*bytes) : nullptr;
+      text_.message_bytes = count ? count(next.bytes.view()) : next.text_bytes;
     }
     const std::string_view slice = next.bytes.view().substr(0, most_bytes);
     if (!printer_ || !printer_->add(slice, text_.text)) return false;

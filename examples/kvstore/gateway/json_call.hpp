@@ -30,6 +30,7 @@ struct JsonText {
   std::shared_ptr<const void> held = nullptr;  ///< Must live as long as `text`.
   bool is_first = true;
   bool is_last = false;
+  std::size_t message_bytes = 0;  ///< of all parts; in the first one, if the reply needs lengths
 };
 
 /// The destination of a JsonCall's responses. Owner: the call's thread.
@@ -73,6 +74,8 @@ class JsonCall final : public Call {
   void send(const google::protobuf::MessageLite& message) override;
   void send(std::string_view message, std::shared_ptr<const void> owner) override;
   void begin_message(std::size_t bytes) override;
+  [[nodiscard]] TextCounter text_counter(std::size_t message_bytes) const override;
+  void set_text_bytes(std::size_t bytes) override { next_text_bytes_ = bytes; }
   void send_piece(const raftkit::Bytes& piece) override;
   void release_request() override;
   void abort() override;
@@ -95,6 +98,7 @@ class JsonCall final : public Call {
   struct Encoded {
     raftkit::Bytes bytes;
     std::optional<std::size_t> message_bytes;  ///< Set if a message begins with these bytes.
+    std::size_t text_bytes = 0;                ///< of that message, if it comes in pieces
   };
 
   [[nodiscard]] std::shared_ptr<JsonCall> shared_json_call() {
@@ -109,8 +113,10 @@ class JsonCall final : public Call {
   const google::protobuf::Descriptor& response_;
   Readers& readers_;
   std::unique_ptr<JsonOutput> output_;  // Null after its end() was called.
+  const bool needs_lengths_;
   ObservedCall observed_;
   std::optional<std::size_t> next_message_bytes_;
+  std::size_t next_text_bytes_ = 0;
   std::list<Encoded> queue_;
   std::size_t waiting_bytes_ = 0;  // in the queue
   std::optional<json::Printer> printer_;

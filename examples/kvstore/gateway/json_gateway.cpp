@@ -58,7 +58,10 @@ class SingleJsonOutput final : public JsonOutput {
       whole_ = std::move(part);
       return;
     }
-    if (part.is_first) reply_->begin(kJsonType);
+    if (part.is_first) {
+      reply_->begin(kJsonType);
+      reply_->begin_parts(part.message_bytes);
+    }
     has_begun_ = true;
     part.is_last ? reply_->write(std::move(part.text), std::move(part.held))
                  : reply_->write_part(std::move(part.text), std::move(part.held));
@@ -86,10 +89,14 @@ class JsonLinesOutput final : public JsonOutput {
     const auto reply = reply_.lock();
     if (reply == nullptr) return;
     begin(*reply);
-    if (message.is_first) message.text.insert(0, R"({"result":)");
+    constexpr std::string_view before = R"({"result":)";
+    constexpr std::string_view after = "}\n";
+    if (message.is_first) message.text.insert(0, before);
+    if (message.is_first && !message.is_last)
+      reply->begin_parts(before.size() + message.message_bytes + after.size());
     if (!message.is_last)
       return reply->write_part(std::move(message.text), std::move(message.held));
-    message.text += "}\n";
+    message.text += after;
     reply->write(std::move(message.text), std::move(message.held));
   }
   void end(const Status& status) override {

@@ -85,6 +85,12 @@ class Call : public std::enable_shared_from_this<Call> {
   virtual void begin_message(std::size_t bytes) {
     joined_ = std::make_shared<std::pair<std::string, std::size_t>>("", bytes);
   }
+  /// Takes the pieces of a message, and returns the length of its text so far.
+  using TextCounter = std::function<std::size_t(std::string_view piece)>;
+  /// Returns null unless the call must be told that length, by set_text_bytes() before
+  /// begin_message(). Threads: any.
+  [[nodiscard]] virtual TextCounter text_counter(std::size_t /*message_bytes*/) const { return {}; }
+  virtual void set_text_bytes(std::size_t /*bytes*/) {}
   virtual void send_piece(const raftkit::Bytes& piece) {
     joined_->first += piece.view();
     if (joined_->first.size() < joined_->second) return;

@@ -53,7 +53,11 @@ class HttpReply {
   virtual void begin(const std::string& type) = 0;
   /// `held` is kept alive until the piece has been sent.
   virtual void write(std::string piece, std::shared_ptr<const void> held) = 0;
-  /// Does the same for a piece that the next one continues.
+  /// Whether the pieces of one message must be announced by begin_parts().
+  [[nodiscard]] virtual bool needs_lengths() const { return false; }
+  /// Announces that the next calls of write_part(), and the write() after them, have `bytes`.
+  virtual void begin_parts(std::size_t /*bytes*/) {}
+  /// Does the same as write() for a piece that the next one continues.
   virtual void write_part(std::string piece, std::shared_ptr<const void> held) {
     write(std::move(piece), std::move(held));
   }

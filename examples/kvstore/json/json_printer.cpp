@@ -98,7 +98,10 @@ bool Printer::on_length(std::uint64_t length, std::string& out) {
     open_object(*field.message_type(), length, out);
     return true;
   }
-  if (field.type() == Field::TYPE_BYTES) out += '"';
+  if (field.type() == Field::TYPE_BYTES) {
+    out += '"';
+    if (omitted_) *omitted_ += boost::beast::detail::base64::encoded_size(length);
+  }
   next_ = Next::contents;
   contents_end_ = position_ + length;
   if (length == 0) on_contents({}, out);
@@ -109,7 +112,9 @@ void Printer::on_contents(std::string_view bytes, std::string& out) {
   constexpr std::size_t group = 3;
   position_ += bytes.size();
   const bool is_text = objects_.back().field->type() == Field::TYPE_STRING;
-  if (!is_text) {
+  if (!is_text && omitted_) {
+    bytes = {};
+  } else if (!is_text) {
     const std::size_t missing = std::min(bytes.size(), (group - pending_.size()) % group);
     pending_ += bytes.substr(0, missing);
     bytes.remove_prefix(missing);
@@ -144,6 +149,17 @@ void Printer::end_value(std::string& out) {
     const Field* const last = objects_.back().field;
     out += last != nullptr && last->is_repeated() ? "]}" : "}";
   }
+}
+
+std::size_t TextCounter::operator()(std::string_view bytes) {
+  constexpr std::size_t slice = 4096;
+  // The Printer that makes the text reports a malformed message.
+  for (std::size_t at = 0; at < bytes.size() && printer_.add(bytes.substr(at, slice), text_);
+       at += slice) {
+    length_ += text_.size();
+    text_.clear();
+  }
+  return length_ + text_.size() + printer_.omitted_.value_or(0);
 }
 
 }  // namespace kvstore::json

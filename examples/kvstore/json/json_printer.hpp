@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,6 +28,7 @@ class Printer {
   [[nodiscard]] bool is_done() const { return objects_.empty(); }
 
  private:
+  friend class TextCounter;
   using Field = google::protobuf::FieldDescriptor;
   enum class Next : std::uint8_t { tag, number, length, contents };
   struct Object {
@@ -49,6 +51,25 @@ class Printer {
   unsigned shift_ = 0;
   std::size_t contents_end_ = 0;
   std::string pending_;  // a string so far, or the bytes that do not fill a group of base64 yet
+  std::optional<std::size_t> omitted_;  // If it is set, base64 is counted here, and not printed.
+};
+
+/// Finds the length of the text that a Printer makes, at a part of its cost. Owner: one thread at a
+/// time.
+class TextCounter {
+ public:
+  TextCounter(const google::protobuf::Descriptor& type, std::size_t bytes)
+      : printer_(type, bytes, text_) {
+    printer_.omitted_ = 0;
+  }
+
+  /// Takes the next `bytes` of the message, and returns the length so far.
+  std::size_t operator()(std::string_view bytes);
+
+ private:
+  std::string text_;
+  std::size_t length_ = 0;
+  Printer printer_;
 };
 
 }  // namespace kvstore::json

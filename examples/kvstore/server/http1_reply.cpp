@@ -1,5 +1,6 @@
 #include "server/http1_reply.hpp"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <sstream>
@@ -65,11 +66,19 @@ void Http1Reply::begin(const std::string& type) {
   flush_soon();
 }
 
+void Http1Reply::begin_parts(std::size_t bytes) {
+  if (form_.is_http10) return;
+  rest_of_chunk_ = bytes;
+  put(chunk_head(bytes));
+}
+
 void Http1Reply::write(std::string piece, std::shared_ptr<const void> held) {
   if (piece.empty()) return;
-  if (!form_.is_http10) put(chunk_head(piece.size()));
+  if (rest_of_chunk_ == 0) begin_parts(piece.size());
+  const bool ends_chunk = piece.size() == rest_of_chunk_;
+  rest_of_chunk_ -= std::min(rest_of_chunk_, piece.size());
   put(std::move(piece), std::move(held));
-  if (!form_.is_http10) put(std::string(kLineEnd));
+  if (ends_chunk) put(std::string(kLineEnd));
   flush_soon();
 }
 

@@ -35,6 +35,9 @@ class Http1Reply final : public HttpReply, public std::enable_shared_from_this<H
   [[nodiscard]] bool attach(std::shared_ptr<HttpSource> source) override;
   void begin(const std::string& type) override;
   void write(std::string piece, std::shared_ptr<const void> held) override;
+  /// Some clients take each chunk for a message.
+  [[nodiscard]] bool needs_lengths() const override { return !form_.is_http10; }
+  void begin_parts(std::size_t bytes) override;
   void end() override;
   [[nodiscard]] std::size_t waiting_bytes() const override { return waiting_bytes_; }
   void release_request(Request request) override {
@@ -64,6 +67,7 @@ class Http1Reply final : public HttpReply, public std::enable_shared_from_this<H
   std::deque<Piece> pieces_;
   std::size_t taken_ = 0;  // The bytes of the first piece that were sent.
   std::size_t waiting_bytes_ = 0;
+  std::size_t rest_of_chunk_ = 0;
   bool is_flushing_soon_ = false;
   bool is_writing_ = false;
   bool is_complete_ = false;  // there will be no more pieces

@@ -70,7 +70,7 @@ def holds(cluster, name, command):
     return status == 0
 
 
-def judge(options, together, alone):
+def judge(options, together, alone, flags=()):
     """Starts the members and runs the programs, given as {name: command}: some at a time, then the others one by one.
     Returns the exit status."""
     chosen = [{name: command for name, command in group.items() if not options.judge or name in options.judge}
@@ -83,6 +83,7 @@ def judge(options, together, alone):
         print(f"SKIPPED: {options.server} is not installed")
         return NOT_INSTALLED
     cluster = Cluster(os.path.abspath(server), os.path.abspath(options.directory), options.port)
+    cluster.flags += flags
     verdicts = []
     try:
         cluster.start()

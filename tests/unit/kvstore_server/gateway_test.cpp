@@ -171,17 +171,18 @@ TEST_CASE("Only POST calls a method", "[kvstore][gateway]") {
   CHECK_THAT(answer, StartsWith("HTTP/1.1 405 Method Not Allowed"));
 }
 
-TEST_CASE("Large messages pass in both directions", "[kvstore][gateway]") {
+TEST_CASE("Large messages pass in both directions, and the answer is one chunk",
+          "[kvstore][gateway]") {
   Gateway server;
   server.methods.add("/etcdserverpb.KV/Range", Rule::anyone, {.answer = answer_range});
   const std::string key(1'500'000, 'A');  // in base64
   const std::string answer =
       server.ask(post("/v3/kv/range", R"({"key":")" + key + R"("})", kClose));
-  std::string joined;
-  std::istringstream chunks(body_of(answer));
-  for (std::string size, chunk; chunks >> size >> chunk;)
-    joined += chunk;
-  CHECK((joined == R"({"kvs":[{"key":")" + key + R"("}]})"));
+  std::size_t size = 0;
+  std::string chunk;
+  std::istringstream(body_of(answer)) >> std::hex >> size >> chunk;
+  CHECK(size == chunk.size());
+  CHECK((chunk == R"({"kvs":[{"key":")" + key + R"("}]})"));
 }
 
 TEST_CASE("An answer that fails in its middle does not look complete", "[kvstore][gateway]") {

@@ -43,21 +43,36 @@ class MessageSender : public std::enable_shared_from_this<MessageSender> {
       auto next = sending_.source(*view, meter);
       if (!next) return fail(next.error());
       message_ = *std::move(next);
-    } else if (auto read = message_.read_more(*view, meter); !read) {
+      count_text_ = call().text_counter(message_.size());
+      if (count_text_) rehearsal_ = message_.copy();
+    } else if (auto read = current().read_more(*view, meter); !read) {
       return fail(read.error());
     }
+    const bool begins = is_new || count_text_;
+    if (count_text_) rehearse();
     if (const auto oldest = message_.oldest_revision(); oldest && sending_.view == nullptr)
       sending_.view = context_.state_machine.kept_views().keep(view, *oldest);
     if (is_new && !message_.has_successor) free_request();
     count_cache();
-    scan_.kind = std::min(kind, Readers::Kind::page);
+    scan_.kind = is_new ? std::min(kind, Readers::Kind::page) : kind;
     scan_.hash = 0;
     scan_.is_accepted = true;
-    boost::asio::post(call().executor(), [self = shared_from_this(), is_new] {
+    boost::asio::post(call().executor(), [self = shared_from_this(), begins] {
       self->is_reading_ = false;
-      if (is_new) self->begin_message();
+      if (self->count_text_) return self->read();
+      if (begins) self->begin_message();
       self->hand_over();
     });
+  }
+
+  [[nodiscard]] StreamedMessage& current() { return count_text_ ? rehearsal_ : message_; }
+
+  /// A call that needs the length of its text in advance gets it from a copy of the message, whose
+  /// pieces are dropped as they come.
+  void rehearse() {
+    while (const auto piece = rehearsal_.take())
+      text_bytes_ = count_text_(piece->view());
+    if (rehearsal_.is_taken()) count_text_ = nullptr;
   }
 
   void fail(const raftkit::Error& error) {
@@ -76,21 +91,22 @@ class MessageSender : public std::enable_shared_from_this<MessageSender> {
   /// The sorted keys can be read again. A sender therefore gives them up when others wait for the
   /// memory, and takes its place behind them.
   void count_cache() {
-    const std::size_t bytes = message_.cached_bytes();
+    const std::size_t bytes = current().cached_bytes();
     if (bytes == 0) return cache_.reset();
     if (cache_ != nullptr) return cache_->resize(bytes);
     platform::MemoryPool& pool = context_.readers.whole_memory();
     cache_ = bytes > kLookupBytes ? pool.take(bytes) : pool.try_take(bytes);
-    if (cache_ == nullptr) return message_.forget();
+    if (cache_ == nullptr) return current().forget();
     cache_->on_contention([weak = weak_from_this()] {
       const auto self = weak.lock();
       if (self == nullptr || self->is_reading_) return;
-      self->message_.forget();
+      self->current().forget();
       self->cache_.reset();
     });
   }
 
   void begin_message() {
+    call().set_text_bytes(std::exchange(text_bytes_, 0));
     if (message_.size() > 0) call().begin_message(message_.size());
     if (message_.request_bytes() <= Readers::kSmallBytes) call().release_request();
   }
@@ -128,6 +144,9 @@ class MessageSender : public std::enable_shared_from_this<MessageSender> {
   Sending sending_;
   platform::Reservation cache_;  // for message_.cached_bytes()
   StreamedMessage message_;
+  StreamedMessage rehearsal_;
+  Call::TextCounter count_text_;  // is set until the rehearsal has ended
+  std::size_t text_bytes_ = 0;
   bool is_reading_ = false;
 };
 
