@@ -37,7 +37,7 @@ kvstore_layer(mvcc
   SOURCES mvcc/db/block_cache.cpp mvcc/db/stage.cpp mvcc/db/staged_db.cpp mvcc/db/staged_snapshot.cpp mvcc/db/verified_db.cpp
           mvcc/db/merge_gate.cpp mvcc/alarms.cpp mvcc/key_counts.cpp mvcc/compactor.cpp mvcc/cursors.cpp mvcc/database.cpp
           mvcc/deletions.cpp mvcc/lease_records.cpp mvcc/leases.cpp mvcc/key_cache.cpp mvcc/reclaimer.cpp mvcc/records.cpp
-          mvcc/store.cpp mvcc/quota_sums.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp mvcc/writer_values.cpp
+          mvcc/store.cpp mvcc/history/quota_sums.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp mvcc/writer_values.cpp
           mvcc/hash/agreement.cpp mvcc/hash/hasher.cpp mvcc/hash/history_hash.cpp
           mvcc/history/block.cpp mvcc/history/block_index.cpp mvcc/history/history_trimmer.cpp mvcc/history/put_cursor.cpp
           mvcc/history/earlier_versions.cpp mvcc/history/stored_changes.cpp mvcc/history/writer_history.cpp

@@ -10,7 +10,7 @@ refused while an older member runs. Once authentication is enabled, there is no 
 
 The older program is built from its commit, which takes minutes the first time; or say where it is. With the first
 release there are no leases, no watch and no way back. Releases from 0.3.0 on have the newest feature level, so
-nothing is refused to them. A member only has to empty its history files before it returns to one.
+nothing is refused to them. A member only has to empty its history files before it returns to one before 0.6.0.
 
 Exit status: 0 all holds, 1 not, 77 etcdctl is not installed, or this clone lacks the commit.
 """
@@ -27,7 +27,7 @@ from harness.cases import NOT_INSTALLED, Failed
 from harness.large_values import ValueWatcher
 from harness.members import NAMES, START_SECONDS, Cluster, environment, etcdctl, wait_until
 from harness.mixed_cluster import KEYS, SMALL_LOG, TRIES, MixedCluster, check_hashes, check_writes
-from harness.releases import PREVIOUS_RELEASE, released_program
+from harness.releases import PREVIOUS_RELEASE, reads_history_files, released_program
 from harness.traffic import ABANDONED, Services, Writers
 
 RUNBOOK = pages.blocks("docs/upgrade.md")
@@ -230,7 +230,7 @@ class Upgrade(MixedCluster):
 
     def return_to_older(self):
         for member in range(len(NAMES)):
-            if self.has_newest_level:
+            if self.has_newest_level and not reads_history_files(self.older):
                 self.empty_history_files(member)
             self.replace(member, self.older)
             if member == 0:

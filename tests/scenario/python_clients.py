@@ -11,7 +11,7 @@ from harness.judges import NOT_INSTALLED, arguments, judge
 from harness.pages import ROOT
 
 PYTHON = "/usr/bin/python3"  # Another Python does not see Debian's packages.
-JUDGES = ["values", "lease", "lock", "large_events", "large_revision"]
+JUDGES = ["values", "lease", "lock", "large_events", "watchers_of_one_stream", "large_revision"]
 
 
 def main() -> int:

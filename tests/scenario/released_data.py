@@ -17,7 +17,7 @@ from harness.backups import restore_member
 from harness.bad_days import MIB, Member, ctl, restore, start
 from harness.cases import expect, run
 from harness.members import Cluster, etcdctl, wait_until
-from harness.releases import PREVIOUS_RELEASE, released_program
+from harness.releases import PREVIOUS_RELEASE, reads_history_files, released_program
 from harness.traffic import Traffic
 
 MEMBERS = range(3)
@@ -97,7 +97,7 @@ def two_sites_with_users_are_upgraded_rolled_back_and_restored(cluster: Cluster)
             cluster.kill(member)
             ask_kvstore(cluster, survivor, f"--user=root:r put without {member}")
             puts.await_more()
-            if cluster.program != newer and member != WITNESS:
+            if member != WITNESS and not reads_history_files(cluster.program):
                 empty_history_files(member)
             start_site(member)
             for reader in (0, 1):
@@ -148,6 +148,7 @@ def a_store_within_its_quota_stays_within_it(cluster: Cluster) -> None:
     ctl(cluster, 2, "snapshot", "save", f"{cluster.directory}/backup.db")
     member = restore(cluster, f"{cluster.directory}/backup.db")
     all_take_puts()
+    expect(cluster.log(0), "quota_extended")
     wait_until("the quota is exceeded", lambda: "space exceeded" in put_many(os.urandom(8), os.urandom(4000)))
 
 

@@ -43,8 +43,9 @@ void JsonCall::send(std::string_view message, std::shared_ptr<const void> owner)
   add({Bytes::aliasing(owner, std::as_bytes(std::span(message))), message.size()});
 }
 
-void JsonCall::begin_message(std::size_t bytes) {
+void JsonCall::begin_message(std::size_t bytes, std::size_t text_bytes) {
   next_message_bytes_ = bytes;
+  next_text_bytes_ = text_bytes;
   if (is_unary_) observed_.begin_response();
 }
 

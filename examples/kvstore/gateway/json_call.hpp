@@ -73,9 +73,8 @@ class JsonCall final : public Call {
   [[nodiscard]] std::string_view metadata(std::string_view name) const override;
   void send(const google::protobuf::MessageLite& message) override;
   void send(std::string_view message, std::shared_ptr<const void> owner) override;
-  void begin_message(std::size_t bytes) override;
+  void begin_message(std::size_t bytes, std::size_t text_bytes) override;
   [[nodiscard]] TextCounter text_counter(std::size_t message_bytes) const override;
-  void set_text_bytes(std::size_t bytes) override { next_text_bytes_ = bytes; }
   void send_piece(const raftkit::Bytes& piece) override;
   void release_request() override;
   void abort() override;

@@ -81,16 +81,15 @@ class Call : public std::enable_shared_from_this<Call> {
   /// Sends an encoded message without copying it. `owner` keeps it alive until it has been sent.
   virtual void send(std::string_view message, std::shared_ptr<const void> owner) = 0;
   /// Begins a message of `bytes`, which follow by send_piece(). If the call finishes before the
-  /// last piece, the client discards the message. By default the pieces are joined for send().
-  virtual void begin_message(std::size_t bytes) {
+  /// last piece, the client discards the message. `text_bytes` is the result of text_counter(), if
+  /// that is not null. By default the pieces are joined for send().
+  virtual void begin_message(std::size_t bytes, std::size_t /*text_bytes*/) {
     joined_ = std::make_shared<std::pair<std::string, std::size_t>>("", bytes);
   }
   /// Takes the pieces of a message, and returns the length of its text so far.
   using TextCounter = std::function<std::size_t(std::string_view piece)>;
-  /// Returns null unless the call must be told that length, by set_text_bytes() before
-  /// begin_message(). Threads: any.
+  /// Returns null unless the call must be told that length. Threads: any.
   [[nodiscard]] virtual TextCounter text_counter(std::size_t /*message_bytes*/) const { return {}; }
-  virtual void set_text_bytes(std::size_t /*bytes*/) {}
   virtual void send_piece(const raftkit::Bytes& piece) {
     joined_->first += piece.view();
     if (joined_->first.size() < joined_->second) return;

@@ -181,7 +181,7 @@ void Http2Call::send(std::string_view message, std::shared_ptr<const void> owner
   observed_.sent(add_output([&](SendQueue& out) { out.add(message, owner); }));
 }
 
-void Http2Call::begin_message(std::size_t bytes) {
+void Http2Call::begin_message(std::size_t bytes, std::size_t /*text_bytes*/) {
   if (!prepare_to_send()) return;
   observed_.sent(bytes + add_output([&](SendQueue& out) { out.add_prefix(bytes); }));
   if (!method_->open) observed_.begin_response();

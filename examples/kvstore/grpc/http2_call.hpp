@@ -27,7 +27,7 @@ class Http2Call final : public Call, public Exchange {
   [[nodiscard]] std::string_view metadata(std::string_view name) const override;
   void send(const google::protobuf::MessageLite& message) override;
   void send(std::string_view message, std::shared_ptr<const void> owner) override;
-  void begin_message(std::size_t bytes) override;
+  void begin_message(std::size_t bytes, std::size_t text_bytes) override;
   void send_piece(const raftkit::Bytes& piece) override;
   void release_request() override;
   void finish(Status status) override;

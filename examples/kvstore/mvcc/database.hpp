@@ -20,6 +20,7 @@
 #include "mvcc/db/priority_mutex.hpp"
 #include "mvcc/db/slice.hpp"
 #include "mvcc/db/staged_db.hpp"
+#include "mvcc/history/recent_counts.hpp"
 #include "mvcc/values/value_log.hpp"
 
 namespace kvstore::mvcc {
@@ -68,6 +69,7 @@ class Database {
   /// The same holds for the blocks of the history.
   [[nodiscard]] ValueLog& history_files() { return *history_files_; }
   [[nodiscard]] const HistoryOptions& history_options() const { return history_options_; }
+  [[nodiscard]] RecentCounts& recent_counts() { return recent_counts_; }
   [[nodiscard]] const std::string& directory() const { return directory_; }
 
   /// The value at `key`, or empty.
@@ -122,6 +124,7 @@ class Database {
   std::unique_ptr<ValueLog> values_;
   std::unique_ptr<ValueLog> history_files_;
   HistoryOptions history_options_;
+  RecentCounts recent_counts_;
   std::unique_ptr<StagedDb> db_;
   // LevelDB 1.23 crashes when a sync fails while it merges tables on request: the failure wakes the
   // caller, who takes back the request that LevelDB's thread is still at.

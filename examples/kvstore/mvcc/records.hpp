@@ -7,7 +7,7 @@
 //                               take the place of records in h and r: mvcc/history/block.hpp
 //   n KEY                    -> how many keys there are from this one to the next record's
 //   l, a, p                  -> leases: mvcc/lease_records.hpp
-//   q ~MAIN                  -> the bytes of the versions that had ended: mvcc/quota_sums.hpp
+//   q ~MAIN                  -> the bytes of ended versions: mvcc/history/quota_sums.hpp
 //   u                        -> users and roles: auth/records.hpp
 //   m NAME                   -> applied index, revision, compacted revision, format, deletions that
 //                               are not carried out yet, how many leases there are, alarms,

@@ -238,6 +238,16 @@ Result<void> Store::use(std::shared_ptr<Database> database, View::Position posit
     if (!sums) return sums.error();
     position.sums = *sums;
   }
+  if (const std::uint64_t quota = options_.quota_bytes.value_or(0); quota > 0) {
+    std::uint64_t& least = position.sums.least_quota_bytes;
+    if (least <= quota || count_for_quota(View(database, position)) <= quota / 4) least = 0;
+    if (least > 0)
+      options_.log->log(raftkit::LogLevel::warn,
+                        "quota_extended",
+                        "the store comes from an older release or a backup, and needs more than "
+                        "--quota-backend-bytes; raise that option to the quota in force",
+                        {{"quota", std::to_string(least)}});
+  }
   auto key_counts = KeyCounts::load(*database, position.revision, options_.step_bytes);
   if (!key_counts) return std::move(key_counts).error();
   // That file may be missing, and the files must follow each other as their blocks do.
@@ -435,10 +445,7 @@ void Store::stop_waiting() {
 Store::Sizes Store::sizes() const {
   const auto now = view();
   Sizes sizes;
-  sizes.in_use_bytes = sizes.limited_bytes = count_for_quota(*now);
-  if (const auto grace = now->position().sums.grace_bytes)
-    sizes.limited_bytes =
-        std::min(sizes.in_use_bytes - std::min(sizes.in_use_bytes, *grace), now->used_bytes());
+  sizes.in_use_bytes = count_for_quota(*now);
   sizes.file_bytes = now->database().staged_bytes();
   const std::string& directory = now->database().directory();
   if (const auto names = disk_.list(directory)) {

@@ -49,8 +49,8 @@ struct StoreOptions {
   /// Opens an empty, temporary store beside a damaged one. That one stays until a Replacement
   /// commits.
   bool is_placeholder = false;
-  /// A tool that enforces no quota leaves this empty, and saves the scan for a store's first
-  /// QuotaSums.
+  /// A tool that only reads leaves this empty, and saves the scan for a store's first QuotaSums. A
+  /// restore, which knows no quota, gives 0.
   std::optional<std::uint64_t> quota_bytes = {};
 };
 
@@ -59,9 +59,8 @@ struct StoreOptions {
 class Store {
  public:
   struct Sizes {
-    std::uint64_t file_bytes = 0;     ///< with what is about to be written; at least `in_use_bytes`
-    std::uint64_t in_use_bytes = 0;   ///< count_for_quota(), which is the same on all members
-    std::uint64_t limited_bytes = 0;  ///< the same, less what QuotaSums::grace_bytes spares
+    std::uint64_t file_bytes = 0;    ///< with what is about to be written; at least `in_use_bytes`
+    std::uint64_t in_use_bytes = 0;  ///< count_for_quota(), which is the same on all members
   };
 
   /// Opens what is there, or makes an empty store. Errors: io_error · out_of_space · corrupt_data ·

@@ -1,5 +1,6 @@
 #include "mvcc/view.hpp"
 
+#include <algorithm>
 #include <atomic>
 
 #include "mvcc/cursors.hpp"
@@ -147,22 +148,38 @@ Result<void> View::scan_past(const KeyRange& range,
 Result<std::int64_t> View::count(const KeyRange& range,
                                  std::int64_t revision,
                                  const Pace& pace) const {
+  if (range.is_single) return count_each(range, revision, pace);
   auto keys = count_present(range, pace);
+  if (!keys || revision >= position_.revision) return keys;
+  const auto known = database_->recent_counts().find(range, revision);
+  const KeyRange before = {known ? known->begin : range.begin, range.begin};
+  const auto keys_before = known ? count_present(before, pace) : keys;
+  if (!keys_before) return keys_before;
+  const bool subtracts = *keys_before < *keys;
+  keys = count_past(subtracts ? before : range, revision, std::min(*keys_before, *keys), pace);
+  if (keys && known && subtracts) *keys = known->keys - *keys;
+  if (keys) database_->recent_counts().add(range, revision, *keys);
+  return keys;
+}
+
+Result<std::int64_t> View::count_past(const KeyRange& range,
+                                      std::int64_t revision,
+                                      std::int64_t keys,
+                                      const Pace& pace) const {
   const std::int64_t age = position_.revision - revision;
-  if (!keys || age <= 0) return keys;
   // Every revision has a change at least, and those of deletions that are not carried out yet are
   // not recorded.
-  if (*keys < age || !position_.deletions.empty()) return count_each(range, revision, pace);
+  if (keys < age || !position_.deletions.empty()) return count_each(range, revision, pace);
   StoredChanges changes(*this, revision + 1);
-  for (std::int64_t left = 2 * *keys; !changes.at_end(); changes.next()) {
+  for (std::int64_t left = 2 * keys; !changes.at_end(); changes.next()) {
     if (--left < 0) return count_each(range, revision, pace);  // These revisions are large.
     if (pace) pace();
     const auto change = changes.change();
     if (!change) return change.error();
     if (!range.contains(change->key)) continue;
     // Backwards: what it made is not there yet, what it ended still is.
-    if (change->kind == Change::Kind::put) --*keys;
-    if (change->previous != 0) ++*keys;
+    if (change->kind == Change::Kind::put) --keys;
+    if (change->previous != 0) ++keys;
   }
   if (auto outcome = changes.outcome(); !outcome) return outcome.error();
   return keys;

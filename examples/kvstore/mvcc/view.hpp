@@ -10,7 +10,7 @@
 #include "mvcc/database.hpp"
 #include "mvcc/deletions.hpp"
 #include "mvcc/feature_level.hpp"
-#include "mvcc/quota_sums.hpp"
+#include "mvcc/history/quota_sums.hpp"
 #include "mvcc/types.hpp"
 
 namespace kvstore::mvcc {
@@ -116,6 +116,11 @@ class View {
 
   [[nodiscard]] raftkit::Result<std::int64_t> count_present(const KeyRange& range,
                                                             const Pace& pace) const;
+  /// `keys` is the number that the range has now.
+  [[nodiscard]] raftkit::Result<std::int64_t> count_past(const KeyRange& range,
+                                                         std::int64_t revision,
+                                                         std::int64_t keys,
+                                                         const Pace& pace) const;
   [[nodiscard]] raftkit::Result<std::int64_t> count_each(const KeyRange& range,
                                                          std::int64_t revision,
                                                          const Pace& pace) const;

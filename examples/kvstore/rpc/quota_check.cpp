@@ -14,7 +14,7 @@ void async_check_quota(const ServiceContext& context,
       client,
       [&context, bytes, done = std::move(done)](raftkit::error_code unable) {
         if (unable) return done(to_status(raftkit::Error(unable)));
-        const std::uint64_t used = context.state_machine.sizes().limited_bytes;
+        const std::uint64_t used = context.state_machine.sizes().in_use_bytes;
         if (context.quota->admits(bytes, used)) return done({});
         raise_no_space(context, used, [done] { done(to_status(RequestError::no_space)); });
       });

@@ -75,6 +75,7 @@ void Http1Reply::begin_parts(std::size_t bytes) {
 void Http1Reply::write(std::string piece, std::shared_ptr<const void> held) {
   if (piece.empty()) return;
   if (rest_of_chunk_ == 0) begin_parts(piece.size());
+  if (rest_of_chunk_ > 0 && piece.size() > rest_of_chunk_) return abort();
   const bool ends_chunk = piece.size() == rest_of_chunk_;
   rest_of_chunk_ -= std::min(rest_of_chunk_, piece.size());
   put(std::move(piece), std::move(held));

@@ -49,11 +49,10 @@ constexpr std::size_t kLogWindowBytes = std::size_t{4} << 20;
 // Twice what the Raft log leaves free, so that it still takes the compaction.
 constexpr std::uint64_t kFreeBytesForHistory = std::uint64_t{64} << 20;
 
-std::shared_ptr<Quota> make_quota(const ServerOptions& options) {
+std::uint64_t quota_bytes(const ServerOptions& options) {
   const std::int64_t bytes = options.quota_backend_bytes;
-  if (bytes < 0) return std::make_shared<Quota>();
-  return std::make_shared<Quota>(
-      static_cast<std::uint64_t>(bytes == 0 ? kDefaultQuotaBytes : bytes));
+  if (bytes < 0) return Quota::kNone;
+  return static_cast<std::uint64_t>(bytes == 0 ? kDefaultQuotaBytes : bytes);
 }
 
 platform::MemoryBudget set_up_memory(const ServerOptions& options, raftkit::LogSink& log) {
@@ -173,7 +172,7 @@ class Server {
     disk_reserve().release_if_full();
     mvcc::StoreOptions options;
     options.directory = home.directory;
-    options.quota_bytes = make_quota(options_)->most_bytes();
+    options.quota_bytes = quota_bytes(options_);
     options.database.values.convert_below_bytes = *options.quota_bytes / 4 * 3;
     options.database.history.has_files = options_.has_history_files;
     options.disk = home.disk;
@@ -236,7 +235,10 @@ class Server {
     context.tokens = std::make_shared<auth::Tokens>(options_.tokens);
     context.bcrypt_cost = static_cast<int>(options_.bcrypt_cost);
     context.auth_warnings = auth_warnings(options_);
-    context.quota = make_quota(options_);
+    context.quota =
+        std::make_shared<Quota>(quota_bytes(options_), [&store = context.state_machine] {
+          return store.view()->position().sums.least_quota_bytes;
+        });
     context.election_timeout = election_timeout();
     context.repairs_damage = options_.member.max_repairs > 0;
     SnapshotScratch scratch = {instance_->data_directory() + "/member/backup.tmp", disk_.get()};

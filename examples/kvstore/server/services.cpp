@@ -136,8 +136,8 @@ void Services::tick_kept_views(std::chrono::steady_clock::time_point now) {
   const auto lacks_space = [&context = context_] {
     const mvcc::Store::Sizes sizes = context.state_machine.sizes();
     const std::uint64_t quota = context.quota->most_bytes();
-    return !context.quota->full_disks().empty() || sizes.limited_bytes > quota / 8 * 7 ||
-           sizes.file_bytes / 2 > std::max(quota, sizes.in_use_bytes);
+    return !context.quota->full_disks().empty() || sizes.in_use_bytes > quota / 8 * 7 ||
+           sizes.file_bytes / 2 > quota;
   };
   context_.readers.async_read_for_server(
       Readers::Kind::lookup, [&context = context_, now, lacks_space](raftkit::error_code stopped) {

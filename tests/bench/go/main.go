@@ -183,6 +183,9 @@ func list() figures {
 		first := rand.Intn(*keys / *listed) * *listed
 		request := &etcdserverpb.RangeRequest{Key: []byte(key(first)), RangeEnd: []byte(key(first + *listed)), Revision: old, Limit: *limit,
 			CountOnly: *countOnly}
+		if *countOnly {
+			request.Revision += rand.Int63n(*behind/100 + 1) // kvstore remembers its last counts.
+		}
 		_, err := etcdserverpb.NewKVClient(all[caller].ActiveConnection()).Range(ctx, request, grpc.ForceCodec(unread{}),
 			grpc.MaxCallRecvMsgSize(1<<31-1))
 		return err

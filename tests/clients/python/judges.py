@@ -1,4 +1,6 @@
 """Uses a member through etcd3gw, which takes each HTTP chunk of a watch for one message. Usage: judges.py PORT JUDGE"""
+import base64
+import json
 import queue
 import sys
 
@@ -44,6 +46,17 @@ def large_events(client: Etcd3Client) -> None:
     for size in (1_000, 40_000, 1_000_000, 1):
         client.put("events/a", "v" * size)
         assert events.get(timeout=SECONDS)["kv"]["value"] == b"v" * size, size
+
+
+def watchers_of_one_stream(client: Etcd3Client) -> None:
+    """etcd3gw has one watcher on each stream, so this reads the chunks of two as it would."""
+    create = json.dumps({"create_request": {"key": base64.b64encode(b"shared").decode()}})
+    with client.session.post(client.get_url("/watch"), data=create * 2, stream=True, timeout=SECONDS) as response:
+        messages = (json.loads(chunk)["result"] for chunk in response.iter_content(chunk_size=None))
+        assert next(messages)["created"] and next(messages)["created"]
+        for size in (1_000, 5_000, 100_000):
+            client.put("shared", "v" * size)
+            assert {next(messages).get("watch_id") for _ in range(2)} == {None, "1"}
 
 
 def large_revision(client: Etcd3Client) -> None:

@@ -8,7 +8,7 @@
 #include <catch2/catch.hpp>
 
 #include "large_values.hpp"
-#include "mvcc/quota_sums.hpp"
+#include "mvcc/history/quota_sums.hpp"
 #include "random_requests.hpp"
 #include "state_machine/validate.hpp"
 
@@ -21,6 +21,10 @@ constexpr std::uint64_t kMarkBytes = 30 << 10;  // the most that can end between
 
 std::uint64_t in_use(Machine& machine) {
   return (*machine).sizes().in_use_bytes;
+}
+
+std::uint64_t least_quota(const Machine& machine) {
+  return machine.view()->position().sums.least_quota_bytes;
 }
 
 /// Returns the count by its definition, for the history from `first` on.
@@ -119,7 +123,7 @@ TEST_CASE("The sums of an older release's store are found by a scan", "[kvstore]
   compact_all(machine);
   compact_all(never_older);
   CHECK(in_use(machine) == in_use(never_older));
-  CHECK((*machine).sizes().limited_bytes == in_use(machine));
+  CHECK(least_quota(machine) == 0);
 }
 
 TEST_CASE("An empty store has a size, and a compaction frees the history at once",
@@ -149,13 +153,29 @@ TEST_CASE("A store that was within its quota before the upgrade is so afterwards
   newcomer.reopen();
   must(newcomer.restore(machine.capture(), machine.applied()));
 
-  for (Machine* member : {&machine, &newcomer}) {
-    CHECK(in_use(*member) > 3 * quota);
-    CHECK((**member).sizes().limited_bytes < quota);
-    for (int key = 0; key < 300; ++key)
-      must(member->put("large" + std::to_string(key), large_value(key)));
-    CHECK((**member).sizes().limited_bytes > quota);
+  CHECK(in_use(machine) > 3 * quota);
+  CHECK(least_quota(machine) > in_use(machine) / 8 * 9);
+  CHECK(least_quota(machine) < 20 * quota);
+  CHECK(least_quota(newcomer) == least_quota(machine));
+}
+
+TEST_CASE("An extended quota ends at a start that no longer needs it", "[kvstore][quota]") {
+  Machine machine = machine_with_value_files();
+  put_zeros(machine, 0, 1000);
+  upgrade(machine, 500'000);
+  must(machine.put("k", "v"));
+  machine.reopen();
+  REQUIRE(least_quota(machine) > 0);
+
+  if (GENERATE(false, true)) {
+    machine.set_quota_bytes(least_quota(machine));
+  } else {
+    must(machine.erase("0", ":"));
+    compact_all(machine);
   }
+  machine.reopen();
+
+  CHECK(least_quota(machine) == 0);
 }
 
 }  // namespace kvstore::test::quota_test

@@ -82,4 +82,25 @@ TEST_CASE("A page of an old list does not depend on the keys behind it", "[kvsto
   CHECK(steps_of(machine, page, kNoLimit) < kKeys / 2);
 }
 
+TEST_CASE("The pages of an old list together cost a few times what the whole list does",
+          "[kvstore][costs]") {
+  constexpr std::size_t limit = 100;
+  Machine machine = machine_with_value_files();
+  rewrite(machine, 1, 1);
+  RangeRequest page = everything(machine.view()->revision());
+  page.set_limit(limit);
+  rewrite(machine, 1, 1);
+  must(machine.erase(key_of(700), key_of(900)));
+  wait_until_idle(machine);
+
+  std::size_t steps = 0;
+  for (std::size_t first = 0; first < kKeys; first += limit) {
+    page.set_key(key_of(first));
+    steps += steps_of(machine, page, kNoLimit);
+    CHECK(machine.read(page).value().count() == static_cast<std::int64_t>(kKeys - first));
+  }
+
+  CHECK(steps < 10 * kKeys);
+}
+
 }  // namespace kvstore::test::read_costs_test

@@ -194,7 +194,7 @@ TEST_CASE("An answer that fails in its middle does not look complete", "[kvstore
                 etcdserverpb::RangeResponse response;
                 response.add_kvs()->set_value(std::string(200'000, 'v'));
                 const auto bytes = raftkit::Bytes::copy_of(response.SerializeAsString());
-                call->begin_message(bytes.size());
+                call->begin_message(bytes.size(), call->text_counter(bytes.size())(bytes.view()));
                 call->send_piece(bytes.slice(0, 100'000));
                 call->finish({StatusCode::data_loss, "damaged"});
               }});

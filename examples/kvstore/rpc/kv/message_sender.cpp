@@ -106,8 +106,7 @@ class MessageSender : public std::enable_shared_from_this<MessageSender> {
   }
 
   void begin_message() {
-    call().set_text_bytes(std::exchange(text_bytes_, 0));
-    if (message_.size() > 0) call().begin_message(message_.size());
+    if (message_.size() > 0) call().begin_message(message_.size(), std::exchange(text_bytes_, 0));
     if (message_.request_bytes() <= Readers::kSmallBytes) call().release_request();
   }
 

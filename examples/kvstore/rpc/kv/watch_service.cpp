@@ -73,7 +73,10 @@ class Pump : public std::enable_shared_from_this<Pump> {
       if (message->tail == nullptr) {
         call_.send(*message->bytes, message->bytes);
       } else {
-        call_.begin_message(message->bytes->size() + message->tail->size());
+        const std::size_t bytes = message->bytes->size() + message->tail->size();
+        const Call::TextCounter count = call_.text_counter(bytes);
+        if (count) count(*message->bytes);
+        call_.begin_message(bytes, count ? count(*message->tail) : 0);
         for (const watch::EncodedResponse& piece : {message->bytes, message->tail})
           call_.send_piece(raftkit::Bytes::aliasing(piece, std::as_bytes(std::span(*piece))));
       }

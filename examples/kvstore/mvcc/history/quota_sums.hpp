@@ -25,9 +25,9 @@ struct QuotaSums {
   std::int64_t revision = 1;
   std::uint64_t written_bytes = 0;  ///< of all versions
   std::uint64_t ended_bytes = 0;    ///< of those that were replaced or deleted
-  /// Is set if an older release, whose quota counted the size on the disk, has filled much of the
-  /// store. The count may then exceed the quota by this much, and further while that size fits.
-  std::optional<std::uint64_t> grace_bytes = {};
+  /// The quota is at least this. An older release counted the size on the disk, so the store that
+  /// it leaves can be too large for the new count.
+  std::uint64_t least_quota_bytes = 0;
 
   /// Adds the next revision, and perhaps its mark to `batch`.
   void add_revision(std::uint64_t written, std::uint64_t ended, leveldb::WriteBatch& batch);

@@ -1,4 +1,4 @@
-#include "mvcc/quota_sums.hpp"
+#include "mvcc/history/quota_sums.hpp"
 
 #include <algorithm>
 #include <vector>
@@ -82,18 +82,15 @@ void QuotaSums::add_revision(std::uint64_t written,
 std::string encode(const QuotaSums& sums) {
   return encode_number(static_cast<std::uint64_t>(sums.revision)) +
          encode_number(sums.written_bytes) + encode_number(sums.ended_bytes) +
-         (sums.grace_bytes ? encode_number(*sums.grace_bytes) : "");
+         encode_number(sums.least_quota_bytes);
 }
 
 std::optional<QuotaSums> decode_quota_sums(std::string_view bytes) {
-  if (bytes.size() < 3 * kNumberBytes) return std::nullopt;
+  if (bytes.size() < 4 * kNumberBytes) return std::nullopt;
   const auto number = [&](std::size_t at) {
-    return decode_number(bytes.substr(at * kNumberBytes, kNumberBytes));
+    return decode_number(bytes.substr(at * kNumberBytes, kNumberBytes)).value_or(0);
   };
-  return QuotaSums{static_cast<std::int64_t>(number(0).value_or(0)),
-                   number(1).value_or(0),
-                   number(2).value_or(0),
-                   number(3)};
+  return QuotaSums{static_cast<std::int64_t>(number(0)), number(1), number(2), number(3)};
 }
 
 std::uint64_t count_for_quota(const View& view) {
@@ -122,9 +119,14 @@ raftkit::Result<QuotaSums> recount_quota_sums(const View& view, std::uint64_t qu
       versions.add(its_key, its_record);
   }
   QuotaSums sums = versions.finish(batch);
+  // The store keeps the share of its quota that was free, and at least a ninth.
+  constexpr double most_filled = 8.0 / 9;
+  const double filled =
+      static_cast<double>(view.used_bytes() + 1) / (static_cast<double>(quota_bytes) + 1);
   if (const std::uint64_t bytes = sums.written_bytes + bytes_besides_versions(view);
       bytes > quota_bytes / 4)
-    sums.grace_bytes = std::max(bytes + bytes / 8, quota_bytes) - quota_bytes;
+    sums.least_quota_bytes =
+        static_cast<std::uint64_t>(static_cast<double>(bytes) / std::min(filled, most_filled));
   batch.Put(slice(kQuotaKey), encode(sums));
   if (auto written = view.database().write(batch, Database::Durability::staged); !written)
     return written.error();
