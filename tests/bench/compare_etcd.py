@@ -210,7 +210,7 @@ def parse():
     parser.add_argument("--soak", metavar="MINUTES", type=int, help="instead of --loads: overwrites small values, and reports each minute")
     parser.add_argument("--memory", metavar="MIB", type=int, help="instead of --loads: the peak memory of members with this limit")
     options = parser.parse_args()
-    if "+" in options.systems and (options.memory or {"go", "history", "storm"} & set(options.loads)):
+    if "+" in options.systems.replace("+tables", "") and (options.memory or {"go", "history", "storm"} & set(options.loads)):
         parser.error("the loads of the Go client have neither TLS nor auth")
     if not set(options.loads) <= set(groups):
         parser.error(f"--loads {','.join(options.loads)}: choose among {','.join(groups)}")
