@@ -165,7 +165,7 @@ TEST_CASE("After a defragmentation the files are about as large as what is in us
 TEST_CASE("The compactor commits nothing while no block is compacted", "[kvstore][history]") {
   Machine machine = machine_with_value_files();
   overwrite(machine, "k", 20);
-  const auto view = machine.view();
+  auto view = machine.view();
   const std::atomic<bool> is_stopping = false;
   int commits = 0;
   const auto commit = [&](const mvcc::ValueCollector::Edit&) {

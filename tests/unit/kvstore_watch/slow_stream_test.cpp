@@ -27,6 +27,16 @@ std::vector<std::int64_t> catch_up(Watched& watched, Client& client) {
   return revisions;
 }
 
+void write_three_revisions(Machine& machine) {
+  for (int round = 0; round < 2; ++round) {
+    Txn puts;
+    for (int key = 10; key < 30; ++key)
+      puts.then(put_of(std::to_string(key), key % 2 == 0 ? large_value(key + round) : "small"));
+    must(machine.txn(puts));
+  }
+  must(machine.erase("1", "3"));
+}
+
 }  // namespace
 
 TEST_CASE("What waits for a client is bounded; when it reads again it misses nothing",
@@ -144,15 +154,8 @@ TEST_CASE("A streamed revision goes on in a store that has its values in other p
       options.held_history_bytes = options.small_message_bytes = loaded_bytes;
     });
     Machine twin = machine_with_value_files();  // The other has all in its tables.
-    for (Machine* machine : {&watched.machine, &twin}) {
-      for (int round = 0; round < 2; ++round) {
-        Txn puts;
-        for (int key = 10; key < 30; ++key)
-          puts.then(put_of(std::to_string(key), key % 2 == 0 ? large_value(key + round) : "small"));
-        must(machine->txn(puts));
-      }
-      must(machine->erase("1", "3"));
-    }
+    write_three_revisions(watched.machine);
+    write_three_revisions(twin);
     Client client(*watched.dispatcher);
     client.twin = &twin;
     client.create(with_previous(watch_of("1", "3", 2)));
