@@ -43,7 +43,7 @@ take_turns(2 "unit/(simulator|simulated_example|jobs_example|sqlite_example)"
            src/testing tests/unit/testing examples/jobs examples/simulated examples/sqlite)
 take_turns(2 "(unit/rocksdb_example|cluster/word_count)" src/rocks examples/rocksdb)
 take_turns(2 "(property/placement_large|cluster/sharded_word_count)" src/placement examples/rocksdb)
-take_turns(2 "cluster/control_(hosts|page)" src/assembly/control src/ctl src/placement docs/control.md)
+take_turns(2 "cluster/control_(hosts|page)" src/control src/ctl src/placement docs/control.md)
 take_turns(2 "cluster/tutorial" src/ctl examples/counter examples/rocksdb docs/tutorial.md)
 take_turns(2 "cluster/(full_disks|ways_out|hardship|power_cut)" src/storage ${kv}/maintenance ${kv}/mvcc docs/troubleshooting.md)
 take_turns(2 "cluster/(round_trips|etcd_directories)" ${kv}/backup ${kv}/migration)

@@ -328,7 +328,11 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
       instance_->until_move_is_recorded_ =
           advertised.save_when_recorded(*instance_->node_, executor_, options_.log_sink);
     }
-    control_->start(target_of(runtime::Group::of(*instance_->node_).engine(), tuned->self));
+    control::Target target = target_of(runtime::Group::of(*instance_->node_).engine(), tuned->self);
+    target.plan_recovery = [&disk = disk_, directory = target.data_directory](Index last) {
+      return assembly::plan_recovery(disk, directory, last);
+    };
+    control_->start(target);
     instance_->control_ = std::move(control_);
     return {};
   }

@@ -1,8 +1,8 @@
 #include "assembly/placed_host.hpp"
 
-#include "assembly/cluster_backup.hpp"
 #include "assembly/data_directory.hpp"
 #include "assembly/first_start.hpp"
+#include "placement/cluster_backup.hpp"
 
 namespace raftkit {
 
@@ -48,9 +48,10 @@ std::string manifest_copy_in(const config::MemberOptions& member) {
   return member.data_dir + "/member/restored";
 }
 
-Result<Manifest> verified_manifest(storage::Disk& disk, const HostLaunchOptions& options) {
+Result<placement::Manifest> verified_manifest(storage::Disk& disk,
+                                              const HostLaunchOptions& options) {
   const std::string& directory = options.member.initial_backup;
-  auto manifest = Manifest::read(disk, directory + kManifestName);
+  auto manifest = placement::Manifest::read(disk, directory + placement::kManifestName);
   if (!manifest) return manifest;
   const PlacementOptions& wanted = options.placement.value();
   for (GroupId group = wanted.first_group; group.value - wanted.first_group.value < wanted.groups;
@@ -86,7 +87,7 @@ Result<void> take_cluster_backup(storage::Disk& disk, HostLaunchOptions& options
 }
 
 std::string token_suffix(storage::Disk& disk, const config::MemberOptions& member) {
-  const auto manifest = Manifest::read(disk, manifest_copy_in(member));
+  const auto manifest = placement::Manifest::read(disk, manifest_copy_in(member));
   if (!manifest) return {};
   const std::string text = manifest->text();
   return text.substr(text.rfind(' '));
@@ -96,7 +97,7 @@ Result<std::map<GroupId, SeedFactory>> seeds_of_cluster(storage::Disk& disk,
                                                         const config::MemberOptions& member) {
   std::map<GroupId, SeedFactory> seeds;
   if (!disk.exists(manifest_copy_in(member))) return seeds;
-  const auto manifest = Manifest::read(disk, manifest_copy_in(member));
+  const auto manifest = placement::Manifest::read(disk, manifest_copy_in(member));
   if (!manifest)
     return Error(manifest.error().code(),
                  manifest.error().message() +
@@ -104,8 +105,10 @@ Result<std::map<GroupId, SeedFactory>> seeds_of_cluster(storage::Disk& disk,
                      "MANIFEST there");
   for (const auto& each : manifest->hashes) {
     seeds[each.first] = seed_from_source(
-        [&disk, group = each.first, own = Manifest{{each}}, directory = member.initial_backup]()
-            -> Result<std::unique_ptr<SnapshotSource>> {
+        [&disk,
+         group = each.first,
+         own = placement::Manifest{{each}},
+         directory = member.initial_backup]() -> Result<std::unique_ptr<SnapshotSource>> {
           if (directory.empty())
             return Error(Errc::invalid_option,
                          "the restore is not finished: start with --initial-backup again");

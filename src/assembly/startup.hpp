@@ -17,11 +17,11 @@
 
 #include "assembly/admission.hpp"
 #include "assembly/advertised_urls.hpp"
-#include "assembly/control/control.hpp"
 #include "assembly/data_directory.hpp"
 #include "assembly/identity.hpp"
 #include "assembly/listen_probe.hpp"
 #include "base/no_throw.hpp"
+#include "control/control.hpp"
 
 namespace raftkit::assembly {
 
@@ -132,7 +132,7 @@ class Startup {
   }
 
   [[nodiscard]] control::Target target_of(runtime::Engine& engine, const Member& self) const {
-    return {&engine, self, &disk_, options_.member.data_dir, options_.control, events_};
+    return {&engine, self, options_.member.data_dir, options_.control, events_};
   }
 
   [[nodiscard]] PeerAccess peers() const { return {tls_, options_.tunnel}; }

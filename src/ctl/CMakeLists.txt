@@ -1,6 +1,6 @@
 # The tool compiles its share of the protocol itself, and so needs no other library at run time.
 add_executable(raftkit-ctl arguments.cpp main.cpp
-               ../assembly/control/local_socket.cpp ../assembly/control/local_socket_posix.cpp ../assembly/control/protocol.cpp)
+               ../control/local_socket.cpp ../control/local_socket_posix.cpp ../control/protocol.cpp)
 target_include_directories(raftkit-ctl PRIVATE ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(raftkit-ctl PRIVATE raftkit::base raftkit_warnings)
 if(RAFTKIT_INSTALL)

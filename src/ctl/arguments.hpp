@@ -1,7 +1,7 @@
 // The command line of raftkit-ctl.
 #pragma once
 
-#include "assembly/control/protocol.hpp"
+#include "control/protocol.hpp"
 
 namespace raftkit::ctl {
 

@@ -8,9 +8,9 @@
 #include <thread>
 #include <unistd.h>
 
-#include "assembly/control/local_socket.hpp"
 #include "base/records.hpp"
 #include "base/text/escapes.hpp"
+#include "control/local_socket.hpp"
 #include "ctl/arguments.hpp"
 
 namespace raftkit::ctl {

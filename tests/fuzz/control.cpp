@@ -2,12 +2,12 @@
 // a terminal unescaped.
 #include <algorithm>
 
-#include "assembly/cluster_backup.hpp"
-#include "assembly/control/protocol.hpp"
-#include "assembly/control/show.hpp"
 #include "base/records.hpp"
+#include "control/protocol.hpp"
+#include "control/show.hpp"
 #include "fuzz/input.hpp"
 #include "fuzz/target.hpp"
+#include "placement/cluster_backup.hpp"
 #include "placement/messages.hpp"
 #include "testing/check.hpp"
 
@@ -36,7 +36,7 @@ void check(Input input) {
                 placement::HostReport,
                 placement::ListChange,
                 placement::HostList>(bytes);
-  if (const auto manifest = assembly::Manifest::parse(text))
+  if (const auto manifest = placement::Manifest::parse(text))
     require(!manifest->hashes.empty(), "an empty manifest is accepted");
   if (const auto frame = control::take_frame(text, control::kMaxRequestBytes); frame && *frame) {
     require(control::frame_of(frame->value()) + text == bytes.view(), "a frame is cut wrongly");
@@ -70,7 +70,7 @@ std::vector<std::string> examples() {
           Recipe().text(base::encode_record(change).view()),
           Recipe().text(control::frame_of(
               base::encode_record(control::Request{{"drain", "a", "b"}, GroupId{7}}))),
-          Recipe().text(assembly::Manifest{{{GroupId{7}, std::string(64, 'a')}}}.text())};
+          Recipe().text(placement::Manifest{{{GroupId{7}, std::string(64, 'a')}}}.text())};
 }
 
 }  // namespace raftkit::fuzz

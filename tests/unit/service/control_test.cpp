@@ -1,9 +1,9 @@
 // The commands of raftkit-ctl that depend on the program. tests/control has the others.
 #include <unistd.h>
 
-#include "assembly/control/local_socket.hpp"
-#include "assembly/control/protocol.hpp"
 #include "base/records.hpp"
+#include "control/local_socket.hpp"
+#include "control/protocol.hpp"
 #include "support/temporary_directory.hpp"
 #include "unit/service/services.hpp"
 

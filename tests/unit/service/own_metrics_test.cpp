@@ -1,5 +1,5 @@
 // The metrics of a program that has set none.
-#include "assembly/control/own_metrics.hpp"
+#include "control/own_metrics.hpp"
 
 #include <sstream>
 

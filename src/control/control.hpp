@@ -1,0 +1,44 @@
+// The socket for raftkit-ctl and the status port of one member or host.
+#pragma once
+
+#include <optional>
+#include <thread>
+#include <utility>
+
+#include <boost/asio/io_context.hpp>
+
+#include "control/operations.hpp"
+#include "control/status_port.hpp"
+
+namespace raftkit::control {
+
+/// It has its own thread, because a pending accept would keep the application's executor from
+/// running out of work. Owner: the Instance or HostInstance, which destroys it first.
+class Control {
+ public:
+  Control() = default;
+  Control(const Control&) = delete;
+  Control(Control&&) = delete;
+  Control& operator=(const Control&) = delete;
+  Control& operator=(Control&&) = delete;
+  ~Control();
+
+  /// Opens the status port if the options name one, and then sets `metrics` if that is null. It
+  /// writes nothing, so a first start that fails here can be repeated.
+  [[nodiscard]] Result<void> listen(const config::MemberOptions& member,
+                                    const std::shared_ptr<LogSink>& log,
+                                    std::shared_ptr<MetricsSink>& metrics);
+  /// Logs a warning if it fails.
+  void start(const Target& target);
+
+ private:
+  [[nodiscard]] Result<void> open_socket(const std::string& data_directory);
+
+  boost::asio::io_context io_;
+  std::shared_ptr<Operations> operations_;
+  std::optional<StatusPort> port_;
+  std::optional<Listener> socket_;
+  std::thread thread_;
+};
+
+}  // namespace raftkit::control

@@ -1,0 +1,109 @@
+#include "control/listener.hpp"
+
+#include <algorithm>
+
+#include <boost/asio/write.hpp>
+
+namespace raftkit::control {
+
+void Connection::start(Reader reader) {
+  reader_ = std::move(reader);
+  limit_time();
+  if (!stream_.is_encrypted()) return read();
+  stream_.async_handshake([self = shared_from_this()](const Result<void>& done) {
+    done ? self->read() : self->close();
+  });
+}
+
+void Connection::limit_time() {
+  timer_.expires_after(std::chrono::seconds(30));
+  timer_.async_wait([self = shared_from_this()](error_code cancelled) {
+    if (!cancelled) self->close();
+  });
+}
+
+void Connection::read() {
+  stream_.async_read_some(boost::asio::buffer(buffer_),
+                          [self = shared_from_this()](error_code failed, std::size_t count) {
+                            if (failed) return self->close();
+                            if (self->is_finished_ || self->has_work() ||
+                                self->reader_(*self, {self->buffer_.data(), count}))
+                              self->read();
+                          });
+}
+
+void Connection::await(std::stop_source work) {
+  work_ = std::move(work);
+  timer_.cancel();
+}
+
+void Connection::offer(std::string bytes) {
+  if (is_finished_ || !unsent_.empty()) return;
+  unsent_.push_back(std::move(bytes));
+  write();
+}
+
+void Connection::finish(std::string bytes) {
+  if (std::exchange(is_finished_, true)) return;
+  work_ = std::stop_source(std::nostopstate);
+  limit_time();
+  unsent_.push_back(std::move(bytes));
+  if (unsent_.size() == 1) write();
+}
+
+void Connection::write() {
+  const std::function<void(error_code, std::size_t)> then = [self = shared_from_this()](
+                                                                error_code failed, std::size_t) {
+    self->unsent_.pop_front();
+    if (!failed && !self->unsent_.empty()) return self->write();
+    if (failed || self->is_finished_) self->close();
+  };
+  boost::asio::async_write(stream_, boost::asio::buffer(unsent_.front()), then);
+}
+
+void Connection::close() {
+  is_finished_ = true;
+  work_.request_stop();
+  timer_.cancel();
+  stream_.close();
+}
+
+Listener::Listener(transport::tcp::acceptor acceptor, Open open)
+    : acceptor_(std::move(acceptor)), open_(std::move(open)) {
+  acceptor_.non_blocking(true);
+  await_client();
+}
+
+void Listener::await_client() {
+  acceptor_.async_wait(transport::tcp::acceptor::wait_read, [this](error_code cancelled) {
+    if (cancelled) return;
+    const int descriptor = transport::accept_descriptor(acceptor_);
+    if (descriptor >= 0) admit(descriptor);
+    // Without a free descriptor, the socket stays readable.
+    pause_.expires_after(std::chrono::milliseconds(descriptor >= 0 ? 0 : 100));
+    pause_.async_wait([this](error_code ended) {
+      if (!ended) await_client();
+    });
+  });
+}
+
+void Listener::admit(int descriptor) {
+  constexpr std::size_t max_connections = 64;
+  Stream::Socket socket(acceptor_.get_executor());
+  error_code failed;
+  socket.assign(transport::tcp::v4(), descriptor, failed);
+  if (failed) (void)::close(descriptor);
+  const auto opened = failed ? nullptr : open_(std::move(socket));
+  if (opened == nullptr) return;
+  std::erase_if(connections_, [](const auto& each) { return each.expired(); });
+  connections_.push_back(opened);
+  for (auto each = connections_.begin(); connections_.size() > max_connections; ++each) {
+    const auto oldest = each->lock();
+    if (oldest == nullptr || oldest->has_work()) continue;
+    oldest->close();
+    connections_.erase(each);
+    return;
+  }
+}
+
+}  // namespace raftkit::control

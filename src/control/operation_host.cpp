@@ -1,0 +1,110 @@
+// The verbs that only a host has.
+#include <algorithm>
+
+#include "control/operation.hpp"
+
+namespace raftkit::control {
+
+Result<std::vector<Member>> Operation::hosts_from(std::size_t first_word) const {
+  std::vector<Member> hosts;
+  for (const std::string& each : std::span(request_.words).subspan(first_word)) {
+    const auto host = view_.find_host(each);
+    if (!host) return host.error();
+    hosts.push_back({.id = host->id, .peer_urls = host->peer_urls});
+  }
+  return hosts;
+}
+
+Result<void> Operation::order(GroupId id, std::optional<ReplicaOptions> start) const {
+  if (!target_.host->owns_replicas())
+    return Error(Errc::not_supported,
+                 "this program starts and erases its replicas itself, so only it can do that");
+  const runtime::Awaited<void> ended;
+  target_.host->order(id, {std::move(start), {ended, target_.engine->executor()}});
+  return ended.wait(stop_);
+}
+
+Operation::Outcome Operation::change_host() {
+  if (target_.host == nullptr)
+    return Error(Errc::not_supported,
+                 word(0) + " needs a host of many groups, and this is a single member");
+  const auto hosts = hosts_from(is("restore") ? 3 : 1);
+  if (!hosts) return hosts.error();
+  if (is("drain")) {
+    if (view_.placement)
+      return Error(Errc::not_supported, "the cluster would move the replicas back: use retire");
+    const auto drained = call([&](auto token) {
+      target_.host->drain(hosts->front().id,
+                          {std::next(hosts->begin()), hosts->end()},
+                          {std::move(token), target_.engine->executor(), detail::Effect::unknown});
+    });
+    return done(drained, "No group of this host has a replica on " + word(1) + " any more.");
+  }
+  if (!request_.group) return check_group().error();
+  const std::string replica =
+      "The replica of " + describe({group()}) + " on " + view_.name_of(view_.self);
+  if (is("restart")) return done(order(group(), ReplicaOptions()), replica + " runs.");
+  if (is("restore")) {
+    const auto generation = parse_decimal(word(2));
+    if (!generation)
+      return Error(Errc::invalid_argument,
+                   word(2) + " is not a generation: give all hosts the same new number");
+    if (view_.groups[group()].leader != NodeId{0} &&
+        !view_.find_member(group(), to_string(view_.self)))
+      return Error(Errc::already_exists, "the group runs on other hosts: erase its replicas first");
+    if (!request_.is_confirmed)
+      return question(replica + " starts from " + word(1) +
+                      ", which must be a backup of this very group. All later writes are lost.");
+    return done(order(group(), ReplicaOptions{*hosts, seed_from_backup(word(1)), *generation}),
+                replica + " is restored.");
+  }
+  if (!target_.host->is_stored(group()))
+    return Error(Errc::not_found, "this host stores no replica of " + describe({group()}));
+  if (request_.is_confirmed) return done(order(group(), std::nullopt), replica + " is erased.");
+  const auto others = std::ranges::count_if(
+      view_.groups[group()].replicas,
+      [this](const auto& each) { return each.first != view_.self && each.second.is_sound; });
+  return question(replica +
+                  " is deleted with all its data. Sound copies on other hosts that answer: " +
+                  std::to_string(others) + ".");
+}
+
+Operation::Outcome Operation::change_placement() {
+  if (target_.cluster == nullptr)
+    return Error(Errc::not_supported, word(0) + " needs a program with PlacementOptions");
+  const auto change = [this](const placement::ListChange& wanted) {
+    return call([&](auto token) {
+      target_.cluster->change(
+          wanted, {std::move(token), target_.engine->executor(), detail::Effect::unknown});
+    });
+  };
+  if (is("pause")) return done(change({.paused = true}), "The placement is paused.");
+  if (is("resume")) return done(change({.paused = false}), "The placement goes on.");
+  if (is("add-group"))
+    return done(request_.group ? change({.added = {{group(), {}}}}) : check_group(),
+                "The cluster has " + describe({group()}) + ".");
+  const auto host = view_.find_host(word(1));
+  if (!host) return host.error();
+  if (!view_.hosts.contains(host->id))
+    return Error(Errc::peer_not_found, "the cluster has no host " + word(1));
+  const auto changed = change({.retired = {{host->id, is("retire")}}});
+  if (!changed || is("unretire")) return done(changed, word(1) + " gets replicas again.");
+  return done(await_empty(host->id), word(1) + " is empty, and may be stopped.");
+}
+
+Result<void> Operation::await_empty(NodeId host) const {
+  while (runtime::sleep_unless(stop_, std::chrono::milliseconds(500))) {
+    const ClusterStatus status = target_.cluster->status();
+    const auto own =
+        std::ranges::find(status.hosts, host, [](const auto& each) { return each.member.id; });
+    if (own == status.hosts.end() || own->is_empty) return {};
+    if (!own->is_retired)
+      return Error(Errc::stopped, "another command has taken the retirement back");
+    progress_(
+        "replicas left: " + std::to_string(own->replicas) +
+        (status.moves.empty() && !status.waiting.empty() ? "; " + status.waiting.front() : ""));
+  }
+  return Errc::stopped;
+}
+
+}  // namespace raftkit::control

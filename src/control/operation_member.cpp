@@ -1,0 +1,168 @@
+// The verbs for the replicas of the member or host that is asked.
+#include <algorithm>
+#include <filesystem>
+#include <limits>
+#include <stdexcept>
+
+#include "control/operation.hpp"
+#include "placement/cluster_backup.hpp"
+
+namespace raftkit::control {
+
+Operation::Outcome Operation::change_self() {
+  if (is("hold-level") || is("release-level")) return hold_level();
+  if (is("backup")) return back_up();
+  if (is("recover")) return recover();
+  if (!is("snapshot") && !is("repair")) return change_host();
+  if (auto found = find_replica(); !found) return std::move(found).error();
+  if (is("repair")) return repair();
+  const auto index = call<Index>([&](auto token) { node_->async_snapshot(std::move(token)); });
+  return index ? done({},
+                      "The snapshot covers the entries up to " + std::to_string(index->value) + ".")
+               : index.error();
+}
+
+Operation::Outcome Operation::hold_level() {
+  std::optional<std::uint32_t> level;
+  if (is("hold-level")) {
+    const auto given = parse_decimal(word(1));
+    if (!given || *given > std::numeric_limits<std::uint32_t>::max())
+      return Error(Errc::invalid_argument,
+                   word(1) + " is not a level: give a number, as `raftkit-ctl groups` shows it");
+    level = static_cast<std::uint32_t>(*given);
+  }
+  const bool is_for_all = target_.host != nullptr && !request_.group;
+  if (auto found = is_for_all ? Result<void>() : find_replica(); !found)
+    return std::move(found).error();
+  is_for_all ? target_.host->hold_level(level) : node_->hold_level(level);
+  return done(
+      {},
+      view_.name_of(view_.self) + (level ? " holds the level at " + word(1) + " until it stops."
+                                         : " lets the level rise."));
+}
+
+Operation::Outcome Operation::back_up() {
+  const std::string own_files =
+      std::filesystem::weakly_canonical(target_.data_directory + "/member");
+  if ((std::filesystem::weakly_canonical(word(1)) / "").string().starts_with(own_files + "/"))
+    return Error(Errc::invalid_argument,
+                 word(1) + " is among the member's own files: choose another place");
+  if (!request_.is_confirmed && (std::filesystem::is_regular_file(word(1)) ||
+                                 std::filesystem::exists(word(1) + placement::kManifestName)))
+    return question("What " + word(1) + " holds now is replaced.");
+  const BackupOptions options{
+      nullptr, [stop = stop_, progress = progress_](const BackupProgress& own) {
+        if (stop.stop_requested()) throw std::runtime_error("the backup was cancelled");
+        if (const std::uint64_t mebibytes = own.done_bytes >> 20U; mebibytes > 0)
+          progress(std::to_string(mebibytes) + " MiB are written");
+      }};
+  if (target_.cluster != nullptr && !request_.group)
+    return done(placement::back_up_cluster(*target_.cluster, word(1), options, stop_),
+                "All groups are saved in " + word(1) + ".");
+  if (auto found = find_replica(); !found) return std::move(found).error();
+  // A member that lags must not miss acknowledged writes. Without a quorum, its copy is still worth
+  // saving.
+  const bool is_current = node_->status().leader && call<Index>([&](auto token) {
+                            node_->async_read_index(std::move(token));
+                          });
+  const auto written = call<BackupInfo>(
+      [&](auto token) { node_->async_backup(word(1), options, std::move(token.target)); });
+  if (!written && written.error() == Errc::not_supported)
+    return Error(Errc::not_supported,
+                 "a backup needs capture() and restore() in the program's state machine");
+  if (!written) return written.error();
+  return done(
+      {},
+      word(1) + " has the state up to entry " + std::to_string(written->meta.last.index.value) +
+          "." +
+          (is_current ? "" : " The member reaches no quorum, so newer writes may be missing."));
+}
+
+Operation::Outcome Operation::repair() {
+  std::optional<NodeId> source;
+  if (request_.words.size() > 1) {
+    const auto member = view_.find_member(group(), word(1));
+    if (!member) return member.error();
+    source = member->id;
+  }
+  const NodeStatus status = node_->status();
+  if (status.health == ReplicaHealth::sound &&
+      (status.comparison == nullptr || !status.comparison->is_disputed()))
+    return Error(Errc::invalid_argument,
+                 "this replica is sound, and no comparison disputes its state");
+  if (!request_.is_confirmed)
+    return question("The state on " + view_.name_of(view_.self) + " is replaced by that of " +
+                    (source ? word(1) : "another member") +
+                    ". Whatever only this copy has is lost.");
+  node_->repair(source);
+  return done({}, "The repair is ordered. `raftkit-ctl wait` returns when it has ended.");
+}
+
+Result<void> Operation::check_survivor(const GroupView& lost) const {
+  const auto refusal = [](const std::string& why) { return Error(Errc::invalid_argument, why); };
+  if (lost.leader != NodeId{0} || lost.has_quorum())
+    return refusal("the group has a leader or a quorum, and needs no recovery");
+  const auto own = lost.replicas.find(view_.self);
+  if (own == lost.replicas.end() || !own->second.is_sound)
+    return refusal("there is no sound copy of the data here: run this on another survivor");
+  if (std::ranges::count(own->second.members, view_.self, &MemberReport::host) == 0)
+    return refusal("this member was removed");
+  for (const MemberReport& member : lost.newest.members) {
+    const HostView::State state = view_.hosts.at(member.host).state;
+    if (state != HostView::State::up && state != HostView::State::down)
+      return refusal(view_.name_of(member.host) +
+                     " is still connected, but does not report: stop it, or try again when the "
+                     "connection has ended");
+  }
+  for (const auto& [host, other] : lost.replicas) {
+    if (other.is_sound && other.last > own->second.last)
+      return refusal(view_.name_of(host) + " has a newer log: run this there");
+  }
+  return {};
+}
+
+Operation::Outcome Operation::recover() {
+  std::vector<GroupId> lost;
+  for (const auto& [id, each] : view_.groups) {
+    const auto fit = check_survivor(each);
+    if (fit && request_.group.value_or(id) == id) lost.push_back(id);
+    if (!fit && (request_.group == id || !view_.has_hosts)) return fit.error();
+  }
+  if (lost.empty())
+    return Error(Errc::not_found,
+                 "this host is not the best survivor of any such group without a quorum");
+  const std::string subject = view_.name_of(view_.self) + " becomes the only member of " +
+                              (view_.has_hosts ? describe(lost) : "a new cluster");
+  const Index last = view_.groups.at(lost.front()).replicas.at(view_.self).last.index;
+  std::string others;
+  for (const auto& [host, other] : view_.groups.at(lost.front()).replicas) {
+    if (host != view_.self && !view_.has_hosts)
+      others += " Stop " + view_.name_of(host) + " and set its data aside: do not recover it too.";
+  }
+  if (!request_.is_confirmed) {
+    return question(subject + ". Acknowledged writes that it has not received" +
+                    (lost.size() == 1 ? ", after entry " + std::to_string(last.value) + "," : "") +
+                    " are lost. The other members must never run with their old data again." +
+                    others);
+  }
+  if (view_.has_hosts) {
+    for (const GroupId id : lost) {
+      progress_("recovering " + describe({id}));
+      if (auto forced = order(id, ReplicaOptions{.force_new_group = true}); !forced)
+        return std::move(forced).error();
+    }
+    return done({}, view_.name_of(view_.self) + " has recovered " + describe(lost) + ".");
+  }
+  const auto planned = target_.plan_recovery(last);
+  if (const auto running = planned ? target_.engine->find({}) : nullptr)
+    running->ask([](driver::Driver& own) {
+      own.fail({Errc::unavailable, "an operator has ordered a recovery: start the member again"});
+    });
+  return done(planned,
+              subject +
+                  " at its next start, and stops now. Start it again, unless its service manager "
+                  "does. To call this off, delete " +
+                  target_.data_directory + "/member/recover first." + others);
+}
+
+}  // namespace raftkit::control

@@ -1,0 +1,126 @@
+#include "control/status_port.hpp"
+
+#include <algorithm>
+
+#include "raftkit/program.hpp"
+
+#include "base/no_throw.hpp"
+#include "control/show.hpp"
+
+namespace raftkit::control {
+
+namespace {
+
+using transport::HttpResponse;
+
+HttpResponse response(unsigned status,
+                      std::string_view body,
+                      const std::string& type = "text/plain") {
+  return {
+      status,
+      {{"Content-Type", type + "; charset=utf-8"},
+       {"Cache-Control", "no-store"},
+       {"Allow", "GET, HEAD"},
+       {"X-Content-Type-Options", "nosniff"},
+       {"Content-Security-Policy",
+        "default-src 'none'; script-src 'self'; connect-src 'self'; style-src 'unsafe-inline'"}},
+      std::string(body)};
+}
+
+}  // namespace
+
+Result<void> StatusPort::listen(const config::MemberOptions& member,
+                                const std::shared_ptr<LogSink>& log) {
+  TlsOptions options = member.status_tls;
+  const bool has_https = std::ranges::any_of(member.listen_status_urls, &config::Url::is_encrypted);
+  if (has_https ? options.cert_file.empty() || options.key_file.empty() : options != TlsOptions())
+    return Error(Errc::invalid_option,
+                 "TLS for the status page needs an https URL in --listen-status-urls, "
+                 "--status-cert-file and --status-key-file");
+  if (has_https) {
+    options.client_cert_auth = options.client_cert_auth || !options.trusted_ca_file.empty();
+    auto opened = Tls::open(options, log);
+    if (!opened)
+      return Error(opened.error().code(), "TLS for the status page: " + opened.error().message());
+    tls_ = *std::move(opened);
+  }
+  if (auto valid = config::check_listen_urls("listen-status-urls", member.listen_status_urls, true);
+      !valid)
+    return valid;
+  for (const config::Url& url : member.listen_status_urls) {
+    auto acceptor = raftkit::listen(executor_, url, "listen-status-urls");
+    if (!acceptor) return std::move(acceptor).error();
+    listeners_.emplace_back(*std::move(acceptor),
+                            [this, is_encrypted = url.is_encrypted()](Stream::Socket socket) {
+                              return open(is_encrypted ? Stream(tls_->accepted(std::move(socket)))
+                                                       : Stream(std::move(socket)));
+                            });
+  }
+  return {};
+}
+
+std::shared_ptr<Connection> StatusPort::open(Stream stream) {
+  auto connection = std::make_shared<Connection>(std::move(stream));
+  connection->start([this, reader = transport::HttpRequestReader()](
+                        Connection& client, std::string_view bytes) mutable {
+    const auto request = reader.feed(std::as_bytes(std::span(bytes)));
+    if (request && !*request) return true;
+    request ? enqueue(request->value(), client.weak_from_this())
+            : client.finish(to_text(transport::refusal(request.error())));
+    return false;
+  });
+  return connection;
+}
+
+void StatusPort::enqueue(const transport::HttpRequest& request,
+                         const std::weak_ptr<Connection>& client) {
+  boost::asio::post(
+      request.target == "/status.json" ? surveys_ : others_,
+      [this, path = request.target, method = request.method, client] {
+        if (client.expired()) return;
+        const auto made = base::no_throw(Errc::io_error, [&]() -> Result<HttpResponse> {
+          return method == "GET" || method == "HEAD" ? answer(path)
+                                                     : response(405, "this port is read-only\n");
+        });
+        std::string text = to_text(made ? *made : response(500, made.error().message()));
+        if (method == "HEAD") text.resize(text.find("\r\n\r\n") + 4);
+        boost::asio::post(executor_, [client, text = std::move(text)]() mutable {
+          if (const auto waiting = client.lock()) waiting->finish(std::move(text));
+        });
+      });
+}
+
+HttpResponse StatusPort::answer(const std::string& path) {
+  if (path == "/") return response(200, kPageHtml, "text/html");
+  if (path == "/page.js") return response(200, kPageScript, "text/javascript");
+  if (path == "/livez" || path == "/readyz") return probe(path);
+  if (path == "/metrics") {
+    const std::string text = target_.engine->metrics().prometheus_text();
+    return text.empty() ? response(404, "the program keeps its metrics elsewhere\n")
+                        : response(200, text, "text/plain; version=0.0.4");
+  }
+  if (path != "/status.json")
+    return response(404, "this port serves /, /status.json, /livez, /readyz and /metrics\n");
+  if (std::chrono::steady_clock::now() >= fresh_until_) {
+    const auto view = target_.survey(stop_.get_token());
+    surveyed_ = view ? response(200, status_json(*view), "application/json")
+                     : response(503, view.error().message());
+    fresh_until_ = std::chrono::steady_clock::now() + std::chrono::seconds(1);
+  }
+  return surveyed_;
+}
+
+/// One group without a leader must not take all its hosts out of a load balancer.
+HttpResponse StatusPort::probe(const std::string& path) const {
+  const auto own = target_.fetch_report(stop_.get_token());
+  if (!own || own->has_failed)
+    return response(503, (own ? "the member has failed" : own.error().message()) + "\n");
+  const bool is_ready =
+      own->replicas.empty() ||
+      std::ranges::any_of(own->replicas, [](const auto& each) { return each.second.is_ready; });
+  return path == "/livez" || is_ready
+             ? response(200, "ok\n")
+             : response(503, "no replica here is sound and has a leader\n");
+}
+
+}  // namespace raftkit::control

@@ -1,0 +1,52 @@
+// The read-only HTTP server for the status page, the probes and the metrics.
+#pragma once
+
+#include <list>
+#include <utility>
+
+#include <boost/asio/thread_pool.hpp>
+
+#include "control/listener.hpp"
+#include "control/target.hpp"
+#include "transport/http/http.hpp"
+
+namespace raftkit::control {
+
+/// Owner: the control thread, which must have ended before this is destroyed.
+class StatusPort {
+ public:
+  explicit StatusPort(boost::asio::any_io_executor executor) : executor_(std::move(executor)) {}
+
+  /// Errors: address_unavailable · invalid_option.
+  [[nodiscard]] Result<void> listen(const config::MemberOptions& member,
+                                    const std::shared_ptr<LogSink>& log);
+  /// Call it before the control thread starts.
+  void attach(Target target) { target_ = std::move(target); }
+  /// Cuts short the requests that wait for the member. Any thread.
+  void stop() { stop_.request_stop(); }
+
+ private:
+  [[nodiscard]] std::shared_ptr<Connection> open(Stream stream);
+  void enqueue(const transport::HttpRequest& request, const std::weak_ptr<Connection>& client);
+  // These run on the two threads below.
+  [[nodiscard]] transport::HttpResponse answer(const std::string& path);
+  [[nodiscard]] transport::HttpResponse probe(const std::string& path) const;
+
+  const boost::asio::any_io_executor executor_;
+  Target target_;
+  std::shared_ptr<Tls> tls_;
+  std::list<Listener> listeners_;
+  std::stop_source stop_;
+  // All viewers share one survey in a second. Only surveys_ uses these two.
+  transport::HttpResponse surveyed_;
+  std::chrono::steady_clock::time_point fresh_until_;
+  // A survey waits for hosts that hang, which must not delay a probe.
+  boost::asio::thread_pool surveys_{1};
+  boost::asio::thread_pool others_{1};
+};
+
+/// The files of the page, from status_page.cpp.
+extern const std::string_view kPageHtml;
+extern const std::string_view kPageScript;
+
+}  // namespace raftkit::control

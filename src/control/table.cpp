@@ -1,0 +1,63 @@
+#include "control/table.hpp"
+
+#include <algorithm>
+#include <cctype>
+
+#include "base/text/escapes.hpp"
+#include "base/text/text.hpp"
+
+namespace raftkit::control {
+
+std::string text_of(const Cell& cell) {
+  if (const auto* number = std::get_if<std::uint64_t>(&cell)) return std::to_string(*number);
+  const auto* list = std::get_if<std::vector<std::string>>(&cell);
+  std::string text;
+  base::append_escaped(text, list == nullptr ? std::get<std::string>(cell) : config::join(*list));
+  return text;
+}
+
+std::string json_of(const Cell& cell) {
+  if (const auto* number = std::get_if<std::uint64_t>(&cell)) return std::to_string(*number);
+  if (const auto* text = std::get_if<std::string>(&cell)) return base::json_string(*text);
+  std::vector<std::string> items = std::get<std::vector<std::string>>(cell);
+  std::ranges::transform(items, items.begin(), base::json_string);
+  return "[" + config::join(items) + "]";
+}
+
+std::string Table::text() const {
+  const auto width_of = [](const std::string& line) {
+    return std::ranges::count_if(line, [](unsigned char each) { return (each & 0xc0U) != 0x80U; });
+  };
+  std::vector<std::string> lines(rows.size() + 1);
+  for (std::size_t column = 0; column < columns.size(); ++column) {
+    if (std::ranges::all_of(rows, [&](const auto& row) { return text_of(row.at(column)).empty(); }))
+      continue;
+    const auto widest = width_of(std::ranges::max(lines, {}, width_of));
+    for (std::string& line : lines)
+      line.append(static_cast<std::size_t>(widest - width_of(line)) + (widest == 0 ? 0 : 2), ' ');
+    for (const char each : columns[column])
+      lines.front() += static_cast<char>(std::toupper(each));
+    for (std::size_t row = 0; row < rows.size(); ++row)
+      lines[row + 1] += text_of(rows[row][column]);
+  }
+  std::string text;
+  for (const std::string& line : lines)
+    text += line.substr(0, line.find_last_not_of(' ') + 1) + "\n";
+  return text;
+}
+
+std::string Table::json() const {
+  std::string text = "[";
+  for (const auto& row : rows) {
+    if (text.size() > 1) text += ',';
+    for (std::size_t column = 0; column < columns.size(); ++column)
+      text.append(column == 0 ? "{\"" : ",\"")
+          .append(columns[column])
+          .append("\":")
+          .append(json_of(row.at(column)));
+    text += '}';
+  }
+  return text + "]";
+}
+
+}  // namespace raftkit::control

@@ -1,0 +1,34 @@
+// The running member or host that is shown and operated.
+#pragma once
+
+#include <functional>
+#include <stop_token>
+
+#include "raftkit/launch_options.hpp"
+
+#include "control/cluster_view.hpp"
+#include "placement/placement.hpp"
+
+namespace raftkit::control {
+
+/// What it points to outlives the Control. Immutable.
+struct Target {
+  runtime::Engine* engine = nullptr;
+  Member self;
+  std::string data_directory;
+  ControlOptions options;
+  std::shared_ptr<RecentEvents> events;
+  runtime::GroupManager* host = nullptr;    ///< null for a single member
+  placement::Placement* cluster = nullptr;  ///< null without PlacementOptions
+  /// Makes the next start of a single member force a new cluster, if its log still ends there.
+  std::function<Result<void>(Index last)> plan_recovery = {};
+
+  /// Wakes no group. Only the engine's strand may call it.
+  [[nodiscard]] HostReport make_report() const;
+
+  // These block, and fail if the strand does not answer.
+  [[nodiscard]] Result<HostReport> fetch_report(const std::stop_token& stop) const;
+  [[nodiscard]] Result<ClusterView> survey(const std::stop_token& stop) const;
+};
+
+}  // namespace raftkit::control

@@ -1,0 +1,227 @@
+#include "placement/cluster_backup.hpp"
+
+#include <algorithm>
+#include <sstream>
+
+#include "raftkit/crc32c.hpp"
+#include "raftkit/detail/answer.hpp"
+
+#include "config/digest.hpp"
+#include "placement/placement.hpp"
+#include "runtime/awaited.hpp"
+
+namespace raftkit::placement {
+
+namespace {
+
+constexpr std::string_view kManifestHead = "raftkit cluster backup ";
+constexpr std::string_view kHashDigits = "0123456789abcdef";
+
+Result<std::string> hash_of_file(storage::Disk& disk, const std::string& path) {
+  const auto file = disk.open_readable(path);
+  if (!file) return file.error();
+  std::vector<std::byte> buffer(std::size_t{1} << 20);
+  std::uint64_t offset = 0;
+  const auto hash = config::sha256([&]() -> Result<std::span<std::byte>> {
+    const auto count = (*file)->read_at(offset, buffer);
+    if (!count) return count.error();
+    offset += *count;
+    return std::span(buffer).first(*count);
+  });
+  if (!hash) return hash.error();
+  std::string digits;
+  for (const char each : *hash)
+    digits += {kHashDigits[static_cast<unsigned char>(each) / 16U],
+               kHashDigits[static_cast<unsigned char>(each) % 16U]};
+  return digits;
+}
+
+/// The state of a group, from any of its replicas.
+class FetchedState final : public SnapshotSource {
+ public:
+  FetchedState(Placement& cluster, GroupId group, std::stop_token stop)
+      : cluster_(cluster), group_(group), stop_(std::move(stop)) {
+    fetch();
+  }
+
+  /// Returns whether the error was the replica's, so that another one may do better.
+  [[nodiscard]] bool may_retry() const {
+    return !piece_ && host_ != NodeId{0} && piece_.error() != Errc::not_supported;
+  }
+  [[nodiscard]] const SnapshotMeta& meta() const override { return meta_; }
+  Result<std::size_t> read(std::span<std::byte> buffer) override {
+    if (piece_ && offset_ > 0 && offset_ == piece_->content.size()) fetch();
+    if (!piece_) return piece_.error();
+    const Bytes part = piece_->content.slice(offset_, buffer.size());
+    std::ranges::copy(part.span(), buffer.begin());
+    offset_ += part.size();
+    return part.size();
+  }
+
+ private:
+  void fetch() {
+    offset_ = 0;
+    using Fetched = std::pair<NodeId, Result<StatePiece>>;
+    const runtime::Awaited<Fetched> fetched;
+    cluster_.fetch(
+        host_, {group_, piece_->stream}, [fetched](NodeId asked, Result<StatePiece> piece) {
+          fetched(Fetched(asked, std::move(piece)));
+        });
+    const auto given = fetched.wait(stop_);
+    std::tie(host_, piece_) = given ? *given : Fetched({}, given.error());
+    if (!piece_) return;
+    Membership members;
+    members.level = piece_->level;
+    meta_ = {piece_->last, std::make_shared<const Membership>(members)};
+  }
+
+  Placement& cluster_;
+  GroupId group_;
+  std::stop_token stop_;
+  NodeId host_;
+  SnapshotMeta meta_;
+  Result<StatePiece> piece_ = StatePiece();
+  std::size_t offset_ = 0;
+};
+
+Result<BackupInfo> back_up_group(Placement& cluster,
+                                 GroupId group,
+                                 const std::string& path,
+                                 const BackupOptions& options,
+                                 const std::stop_token& stop) {
+  constexpr int most_attempts = 15;
+  for (int attempt = 1;; ++attempt) {
+    FetchedState state(cluster, group, stop);
+    auto written = write_backup(state, path, options);
+    if (written || !state.may_retry() || attempt == most_attempts) return written;
+    // The group may be electing a leader.
+    if (!runtime::sleep_unless(stop, attempt * std::chrono::milliseconds(100)))
+      return Errc::stopped;
+  }
+}
+
+/// Removes the groups' files that the manifest on disk does not name.
+void tidy_up(storage::Disk& disk, const std::string& directory) {
+  const auto manifest = disk.exists(directory + kManifestName)
+                            ? Manifest::read(disk, directory + kManifestName)
+                            : Manifest();
+  const auto names = disk.list(directory);
+  if (!manifest || !names) return;
+  std::set<std::string> kept;
+  for (const auto& [group, hash] : manifest->hashes)
+    kept.insert(manifest->file_of(group));
+  for (const std::string& name : *names) {
+    const std::string file = "/" + name;
+    if (name.starts_with("group-") && name.ends_with(".backup") &&
+        std::ranges::count(name, '-') == 2 &&
+        name.size() - name.rfind('-') == std::string_view("-0123456789abcdef.backup").size() &&
+        !kept.contains(file))
+      static_cast<void>(disk.remove_file(directory + file));
+  }
+}
+
+Result<void> write_groups(Placement& cluster,
+                          const std::string& directory,
+                          const BackupOptions& options,
+                          const std::stop_token& stop) {
+  storage::Disk& disk = *options.disk;
+  const std::string unnamed = directory + "/unfinished";
+  std::uint64_t earlier_bytes = 0;
+  const BackupOptions counting{&disk, [&](const BackupProgress& own) {
+                                 if (options.progress)
+                                   options.progress({earlier_bytes + own.done_bytes});
+                               }};
+  Manifest manifest;
+  for (const GroupId group : cluster.status().groups) {
+    const auto written = back_up_group(cluster, group, unnamed, counting, stop);
+    const auto hash = written ? hash_of_file(disk, unnamed) : written.error();
+    if (!hash)
+      return Error(
+          hash.error().code(),
+          "the backup of group " + std::to_string(group.value) + ": " + hash.error().message());
+    earlier_bytes += written->content_bytes;
+    manifest.hashes[group] = *hash;
+    if (auto renamed = disk.rename(unnamed, directory + manifest.file_of(group)); !renamed)
+      return renamed;
+  }
+  if (manifest.hashes.empty()) return Error(Errc::unavailable, "the cluster has no groups yet");
+  if (auto synced = disk.sync_directory(directory); !synced) return synced;
+  const std::string text = manifest.text();
+  return storage::write_file_atomically(
+      disk, directory + kManifestName, std::as_bytes(std::span(text)));
+}
+
+}  // namespace
+
+std::string Manifest::text() const {
+  std::string text = std::string(kManifestHead) + "1\n";
+  for (const auto& [group, hash] : hashes)
+    text += "group " + std::to_string(group.value) + " " + hash + "\n";
+  return text + "end " + to_hex(crc32c(std::as_bytes(std::span(text)))) + "\n";
+}
+
+Result<Manifest> Manifest::parse(std::string text) {
+  std::erase(text, '\r');
+  const Error damaged(Errc::corrupt_data, "the manifest is damaged or incomplete");
+  if (!text.starts_with(kManifestHead)) return damaged;
+  std::istringstream words(text.substr(kManifestHead.size()));
+  std::uint64_t number = 0;
+  if (words >> number && number > 1)
+    return Error(Errc::not_supported, "a newer release of raftkit has written the backup");
+  Manifest manifest;
+  for (std::string word, hash; words >> word >> number >> hash && word == "group";) {
+    if (hash.find_first_not_of(kHashDigits) == std::string::npos)
+      manifest.hashes[GroupId{number}] = hash;
+  }
+  if (manifest.text() != text || manifest.hashes.empty()) return damaged;
+  return manifest;
+}
+
+Result<Manifest> Manifest::read(storage::Disk& disk, const std::string& path) {
+  const auto text = storage::read_file(disk, path, std::size_t{16} << 20);
+  if (!text) return text.error();
+  auto manifest = parse(*text);
+  if (!manifest) return Error(manifest.error().code(), path + ": " + manifest.error().message());
+  return manifest;
+}
+
+/// The hash in the name keeps a new backup from overwriting the previous one before it is complete.
+std::string Manifest::file_of(GroupId group) const {
+  return "/group-" + std::to_string(group.value) + "-" + hashes.at(group).substr(0, 16) + ".backup";
+}
+
+Result<void> Manifest::verify(storage::Disk& disk,
+                              const std::string& directory,
+                              GroupId group) const {
+  const std::string path = directory + file_of(group);
+  const auto hash = hash_of_file(disk, path);
+  if (!hash) return hash.error();
+  if (*hash == hashes.at(group)) return {};
+  return Error(Errc::corrupt_data,
+               path + " is damaged, or belongs to another group or backup: copy it again");
+}
+
+Result<void> back_up_cluster(Placement& cluster,
+                             const std::string& directory,
+                             const BackupOptions& options,
+                             const std::stop_token& stop) {
+  storage::Disk& disk = options.disk == nullptr ? storage::posix_disk() : *options.disk;
+  // The list must be the newest one, or a group could be left out.
+  const runtime::Awaited<void> listed;
+  cluster.change({}, {listed, cluster.executor()});
+  auto done = listed.wait(stop);
+  if (!done && done.error() == Errc::commit_unknown)
+    return Error(Errc::no_leader, "the list of hosts has no quorum");
+  if (done) done = disk.create_directories(directory);
+  const auto lock = done ? disk.lock(directory + "/lock") : done.error();
+  if (!lock) return lock.error();
+  done = write_groups(cluster, directory, {&disk, options.progress}, stop);
+  tidy_up(disk, directory);
+  if (done) return done;
+  std::string why = done.error().message();
+  for (const std::string& reason : cluster.status().waiting)
+    why += "; " + reason;
+  return Error(done.error().code(), why);
+}
+
+}  // namespace raftkit::placement

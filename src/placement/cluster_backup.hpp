@@ -1,0 +1,39 @@
+// The backup of all groups of a cluster: one backup file for each, and a manifest.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <stop_token>
+#include <string>
+
+#include "raftkit/backup.hpp"
+
+namespace raftkit::placement {
+
+class Placement;
+
+inline constexpr const char* kManifestName = "/MANIFEST";
+
+/// docs/storage-format.md specifies its text.
+struct Manifest {
+  /// Errors: corrupt_data · not_supported.
+  [[nodiscard]] static Result<Manifest> parse(std::string text);
+  [[nodiscard]] static Result<Manifest> read(storage::Disk& disk, const std::string& path);
+  [[nodiscard]] std::string text() const;
+
+  [[nodiscard]] std::string file_of(GroupId group) const;
+  /// Checks that `directory` has the group's own file, undamaged. Errors: not_found · corrupt_data.
+  [[nodiscard]] Result<void> verify(storage::Disk& disk,
+                                    const std::string& directory,
+                                    GroupId group) const;
+
+  std::map<GroupId, std::string> hashes;  ///< of the files
+};
+
+/// Implements Service::backup_cluster(). Blocks.
+[[nodiscard]] Result<void> back_up_cluster(Placement& cluster,
+                                           const std::string& directory,
+                                           const BackupOptions& options,
+                                           const std::stop_token& stop = {});
+
+}  // namespace raftkit::placement

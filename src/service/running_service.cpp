@@ -1,0 +1,204 @@
+#include "service/running_service.hpp"
+
+#include <chrono>
+#include <thread>
+
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/use_future.hpp>
+
+#include "raftkit/program.hpp"
+
+#include "base/thread_name_posix.hpp"
+#include "runtime/answers.hpp"
+#include "runtime/group.hpp"
+#include "runtime/group_manager.hpp"
+#include "runtime/session_commands.hpp"
+
+namespace raftkit::assembly {
+
+/// An io_context with the one thread that runs it.
+class RunningService::Thread {
+ public:
+  explicit Thread(const char* name)
+      : thread_([this] {
+          const auto work = boost::asio::make_work_guard(io_);
+          io_.run();
+        }) {
+    base::set_thread_name(thread_, name);
+  }
+  Thread(const Thread&) = delete;
+  Thread(Thread&&) = delete;
+  Thread& operator=(const Thread&) = delete;
+  Thread& operator=(Thread&&) = delete;
+  ~Thread() { finish(); }
+
+  [[nodiscard]] boost::asio::any_io_executor executor() { return io_.get_executor(); }
+  [[nodiscard]] bool is_current() { return io_.get_executor().running_in_this_thread(); }
+
+  /// Runs the handlers that have been posted, and ends the thread.
+  void finish() {
+    if (!thread_.joinable()) return;
+    boost::asio::post(io_, [this] { io_.stop(); });
+    thread_.join();
+  }
+
+ private:
+  boost::asio::io_context io_;
+  std::thread thread_;
+};
+
+RunningService::RunningService(ServiceOptions options)
+    : options_(std::move(options)),
+      room_(std::make_shared<runtime::WaitingRoom>(options_.sessions)),
+      callbacks_(std::make_unique<Thread>("raft-callbacks")),
+      answers_(std::make_unique<Thread>("raft-answers")),
+      network_(std::make_unique<Thread>("raft-network")) {}
+
+RunningService::~RunningService() = default;
+
+Result<void> RunningService::start(LaunchOptions options) {
+  options.tune = [this, tune = std::move(options.tune)](NodeOptions& node) {
+    if (tune) tune(node);
+    move_answer(node);
+  };
+  auto member = launch(network_->executor(), std::move(options));
+  if (!member) return std::move(member).error();
+  member_ = *std::move(member);
+  subscription_ =
+      member_->node().subscribe(callbacks_->executor(), [this](const NodeStatus& status) {
+        if (options_.on_status) options_.on_status(status);
+        if (status.failure) report_failure(*status.failure);
+      });
+  return {};
+}
+
+Result<void> RunningService::start(HostLaunchOptions options) {
+  if (!options.state_machine)
+    return Error(Errc::invalid_argument,
+                 "a Service needs HostLaunchOptions::state_machine, which is not set");
+  SessionOptions& session = options_.sessions.session;
+  if (options.placement && session == ServiceOptions().sessions.session)
+    session.max_answer_bytes = std::uint64_t{16} << 20;
+  options.tune_group = [this, tune = std::move(options.tune_group)](GroupId group,
+                                                                    NodeOptions& node) {
+    if (tune) tune(group, node);
+    move_answer(node);
+  };
+  auto host = launch_host(network_->executor(), std::move(options));
+  if (!host) return std::move(host).error();
+  host_ = *std::move(host);
+  if (options_.on_status) {
+    subscription_ = host_->host().subscribe(
+        callbacks_->executor(),
+        [this](GroupId, const NodeStatus& status) { options_.on_status(status); });
+  }
+  if (options_.on_failure) watch_host();
+  return {};
+}
+
+/// It does not share the thread for callbacks, on which two members may wait for each other's
+/// answer.
+void RunningService::move_answer(NodeOptions& options) {
+  if (options.answer)
+    options.answer = runtime::AnswerOn{answers_->executor(), std::move(options.answer)};
+}
+
+void RunningService::report_failure(const Error& error) {
+  if (const auto once = std::exchange(options_.on_failure, nullptr)) once(error);
+}
+
+/// A host notifies only the observers of its groups, and it may fail while none is running.
+void RunningService::watch_host() {
+  constexpr std::chrono::milliseconds interval{100};
+  const auto timer = std::make_shared<boost::asio::steady_timer>(callbacks_->executor(), interval);
+  timer->async_wait([this, timer](error_code) {
+    const auto failure = host_->host().status().failure;
+    failure ? report_failure(*failure) : watch_host();
+  });
+}
+
+int RunningService::run_until_signal() {
+  boost::asio::io_context& io = signals_.emplace();
+  const auto work = boost::asio::make_work_guard(io);
+  return host_ ? raftkit::run_until_signal(io, *host_) : raftkit::run_until_signal(io, *member_);
+}
+
+void RunningService::stop() {
+  std::unique_lock lock(mutex_);
+  is_stopping_ = true;
+  lock.unlock();
+  if (host_) {
+    host_->host().async_stop(boost::asio::use_future).wait();
+    // watch_host() may not get another turn.
+    if (const auto failure = host_->host().status().failure)
+      call_back([this, why = *failure] { report_failure(why); });
+  }
+  if (member_) member_->node().async_stop(boost::asio::use_future).wait();
+
+  lock.lock();
+  is_unused_.wait(lock, [this] { return uses_ == 0; });
+  sessions_.clear();
+  lock.unlock();
+
+  answers_->finish();
+  callbacks_->finish();
+  network_->finish();
+  subscription_ = {};
+  member_.reset();
+  host_.reset();
+  network_.reset();
+  answers_.reset();
+  callbacks_.reset();
+  signals_.reset();
+  options_ = {};
+}
+
+RunningService::Use RunningService::use() {
+  {
+    const std::lock_guard lock(mutex_);
+    if (is_stopping_) return nullptr;
+    ++uses_;
+  }
+  return {this, [](RunningService* self) {
+            const std::lock_guard lock(self->mutex_);
+            if (--self->uses_ == 0) self->is_unused_.notify_one();
+          }};
+}
+
+const char* RunningService::forbids_waiting(std::optional<GroupId> group) const {
+  if (network_->is_current()) return "on the thread raft-network";
+  runtime::Engine& engine = host_ ? runtime::GroupManager::of(host_->host()).engine()
+                                  : runtime::Group::of(member_->node()).engine();
+  if (!group && engine.apply_pool().is_only_writer()) return "on the thread raftkit-save";
+  return runtime::ApplyWorker::forbids_waiting(engine.apply_pool(), group)
+             ? "on the thread raftkit-apply"
+             : nullptr;
+}
+
+std::shared_ptr<Node> RunningService::find(GroupId group) const {
+  if (host_) return host_->host().find(group);
+  if (group != GroupId{0}) return nullptr;
+  return {member_, &member_->node()};
+}
+
+std::shared_ptr<Session> RunningService::session(GroupId group, const std::shared_ptr<Node>& node) {
+  auto clock = node->state_machine().clock_of_sessions();
+  if (clock == nullptr) return nullptr;
+  const std::lock_guard lock(mutex_);
+  if (sessions_.size() > prune_at_) {
+    std::erase_if(sessions_, [](const auto& each) { return each.second.node.expired(); });
+    prune_at_ = 2 * sessions_.size();
+  }
+  OwnSession& own = sessions_[group];
+  if (own.node.expired())
+    own = {node,
+           std::make_shared<Session>(Session(*node, std::move(clock), options_.sessions, room_))};
+  return own.session;
+}
+
+void RunningService::call_back(base::UniqueFunction<void()> callback) {
+  boost::asio::post(callbacks_->executor(), std::move(callback));
+}
+
+}  // namespace raftkit::assembly

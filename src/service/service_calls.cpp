@@ -1,0 +1,36 @@
+#include "service/service_calls.hpp"
+
+#include <string>
+
+namespace raftkit {
+
+Result<void> detail::Callee::check_may_block() const {
+  const auto use = service->use();
+  const char* const place = use == nullptr ? nullptr : service->forbids_waiting(group);
+  if (place == nullptr) return {};
+  return Error(Errc::invalid_argument,
+               std::string("a blocking call ") + place +
+                   " could wait for that thread for ever: pass a callback, or call from a thread "
+                   "of your own");
+}
+
+namespace assembly {
+
+HeldNode hold(RunningService& service, GroupId group) {
+  auto use = service.use();
+  return {use, use ? service.find(group) : nullptr};
+}
+
+Error not_running(RunningService& service, GroupId group) {
+  std::string text = "no replica of group " + std::to_string(group.value) + " is running here";
+  if (const auto use = service.use(); use != nullptr && service.host() != nullptr) {
+    for (const FailedReplica& failed : service.host()->host().status().failed) {
+      if (failed.group == group) text += ", because it has failed: " + failed.error.message();
+    }
+  }
+  return {Errc::stopped, text};
+}
+
+}  // namespace assembly
+
+}  // namespace raftkit

@@ -1,0 +1,54 @@
+// How a call of Service or Replica reaches its node, and how its answer comes back.
+#pragma once
+
+#include <memory>
+#include <utility>
+
+#include "control/explain.hpp"
+#include "service/running_service.hpp"
+
+namespace raftkit::assembly {
+
+/// A replica that neither its host nor the Service destroys.
+struct HeldNode {
+  RunningService::Use use;
+  std::shared_ptr<Node> node;
+};
+
+[[nodiscard]] HeldNode hold(RunningService& service, GroupId group);
+[[nodiscard]] Error not_running(RunningService& service, GroupId group);
+
+/// Passes a proposal to the cluster, and returns false if the host has no PlacementOptions.
+[[nodiscard]] bool maybe_route(RunningService& service,
+                               GroupId group,
+                               detail::Answer<ProposeResult>& answer,
+                               const CallLimits& limits,
+                               const Bytes& command);
+
+/// The completion handler of all calls.
+template <class T>
+struct Answering {
+  template <class... Values>
+  void operator()(error_code failed, [[maybe_unused]] Values... values) {
+    if (failed) return (*this)(Result<T>(control::explain(failed, held.node.get())));
+    if constexpr (std::is_void_v<T>) {
+      (*this)(Result<T>());
+    } else {
+      (*this)(Result<T>(std::move(values)...));
+    }
+  }
+
+  void operator()(Result<T> result) {
+    const HeldNode until_return = std::move(held);
+    if (!answer.is_callback || until_return.use == nullptr) return answer.give(std::move(result));
+    service->call_back([give = std::move(answer.give), result = std::move(result)]() mutable {
+      give(std::move(result));
+    });
+  }
+
+  RunningService* service;
+  HeldNode held;
+  detail::Answer<T> answer;
+};
+
+}  // namespace raftkit::assembly

@@ -1,0 +1,138 @@
+// The calls of Service and Replica that go through the placement.
+#include <algorithm>
+
+#include "placement/cluster_backup.hpp"
+#include "placement/placement.hpp"
+#include "service/service_calls.hpp"
+
+namespace raftkit {
+
+namespace {
+
+Error not_placed() {
+  return {Errc::not_supported, "this call needs a host with HostLaunchOptions::placement"};
+}
+
+/// Adds what the cluster waits for to an error without a message.
+template <class T>
+assembly::Answering<T> explaining(assembly::RunningService& service,
+                                  assembly::RunningService::Use use,
+                                  GroupId group,
+                                  detail::Answer<T> answer) {
+  answer.give = [&service, group, give = std::move(answer.give)](Result<T> result) {
+    const auto alive = result || !result.error().detail().empty() ? nullptr : service.use();
+    if (alive == nullptr) return give(std::move(result));
+    const Error& error = result.error();
+    std::string text =
+        "group " + std::to_string(group.value) + ": " +
+        (error == Errc::not_found ? "the cluster has no such group" : error.message());
+    if (const auto waiting = service.cluster()->status().waiting; !waiting.empty())
+      text += "; " + waiting.front();
+    give(Error(error.code(), text));
+  };
+  return {&service, {std::move(use), nullptr}, std::move(answer)};
+}
+
+Result<void> change_list(assembly::RunningService& service,
+                         const placement::ListChange& change,
+                         const CallLimits& limits) {
+  const auto use = service.use();
+  if (use == nullptr) return Errc::stopped;
+  placement::Placement* cluster = service.cluster();
+  if (cluster == nullptr) return not_placed();
+  return detail::answer_to<void>(
+      {&service}, detail::Wait{}, [&](const detail::Answer<void>& answer) {
+        cluster->change(
+            change,
+            {with_limits(limits, answer.give), cluster->executor(), detail::Effect::unknown});
+      });
+}
+
+}  // namespace
+
+bool assembly::maybe_route(RunningService& service,
+                           GroupId group,
+                           detail::Answer<ProposeResult>& answer,
+                           const CallLimits& limits,
+                           const Bytes& command) {
+  const auto use = service.use();
+  placement::Placement* cluster = use == nullptr ? nullptr : service.cluster();
+  if (cluster == nullptr) return false;
+  cluster->propose(group,
+                   command,
+                   service.session_options(),
+                   {with_limits(limits, explaining(service, use, group, std::move(answer))),
+                    cluster->executor(),
+                    detail::Effect::write});
+  return true;
+}
+
+void Replica::start_query(detail::Answer<Bytes> answer,
+                          const CallLimits& limits,
+                          Bytes question) const {
+  const auto use = service_->use();
+  if (placement::Placement* cluster = use == nullptr ? nullptr : service_->cluster()) {
+    return cluster->query(
+        group_,
+        std::move(question),
+        service_->session_options().retry_for,
+        {with_limits(limits, explaining(*service_, use, group_, std::move(answer))),
+         cluster->executor(),
+         detail::Effect::read});
+  }
+  const auto seen = std::make_shared<Result<Bytes>>(Errc::stopped);
+  start_read({[seen, give = answer.give](const Result<void>& read) {
+                read ? give(*seen) : give(read.error());
+              },
+              answer.is_callback},
+             limits,
+             [seen, question](const StateMachine& machine, const ReadPosition&) {
+               *seen = machine.answer_query(question);
+             });
+}
+
+void Replica::start_locate(detail::Answer<std::vector<Member>> answer) const {
+  const auto use = service_->use();
+  assembly::Answering<std::vector<Member>> handler{
+      service_.get(), {use, nullptr}, std::move(answer)};
+  placement::Placement* cluster = use == nullptr ? nullptr : service_->cluster();
+  if (cluster == nullptr)
+    return handler(Result<std::vector<Member>>(use == nullptr ? Errc::stopped : not_placed()));
+  cluster->locate(group_, {std::move(handler), cluster->executor()});
+}
+
+Result<ClusterStatus> Service::cluster_status() const {
+  if (const placement::Placement* cluster = service_->cluster()) return cluster->status();
+  return not_placed();
+}
+
+Result<void> Service::add_groups(const std::vector<GroupId>& groups, const CallLimits& limits) {
+  placement::ListChange change;
+  for (const GroupId group : groups)
+    change.added.try_emplace(group);
+  return change_list(*service_, change, limits);
+}
+
+Result<void> Service::retire(NodeId host, bool is_retired, const CallLimits& limits) {
+  if (auto changed = change_list(*service_, {.retired = {{host, is_retired}}}, limits); !changed)
+    return changed;
+  const std::vector<ClusterStatus::Host> hosts = cluster_status().value().hosts;
+  if (std::ranges::any_of(hosts, [host](const auto& each) { return each.member.id == host; }))
+    return {};
+  return Error(Errc::peer_not_found, "the cluster has no host " + to_string(host));
+}
+
+Result<void> Service::pause_placement(bool is_paused, const CallLimits& limits) {
+  return change_list(*service_, {.paused = is_paused}, limits);
+}
+
+Result<void> Service::backup_cluster(const std::string& directory, const BackupOptions& options) {
+  const auto use = service_->use();
+  if (use == nullptr) return Errc::stopped;
+  placement::Placement* cluster = service_->cluster();
+  if (cluster == nullptr) return not_placed();
+  if (auto allowed = detail::Callee{service_.get()}.check_may_block(); !allowed) return allowed;
+  return placement::back_up_cluster(*cluster, directory, options);
+}
+
+}  // namespace raftkit
