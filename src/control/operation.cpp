@@ -1,7 +1,10 @@
 #include "control/operation.hpp"
 
+#include <algorithm>
+#include <array>
+#include <utility>
+
 #include "base/no_throw.hpp"
-#include "control/show.hpp"
 
 namespace raftkit::control {
 
@@ -36,6 +39,44 @@ Reply Operation::run() {
   return reply;
 }
 
+/// The tool has kVerbs too, and must not link these functions.
+Operation::Function Operation::function_of(const Verb& verb) {
+  using Row = std::pair<std::string_view, Function>;
+  static constexpr auto kFunctions = std::to_array<Row>({
+      {"status", &Operation::show_status},
+      {"wait", &Operation::wait},
+      {"groups", &Operation::list_groups},
+      {"members", &Operation::list_members},
+      {"events", &Operation::list_events},
+      {"add-learner", &Operation::add_member},
+      {"add-witness", &Operation::add_member},
+      {"promote", &Operation::promote},
+      {"remove", &Operation::remove},
+      {"move-leader", &Operation::move_leader},
+      {"add-replica", &Operation::move_replica},
+      {"move-replica", &Operation::move_replica},
+      {"compare", &Operation::compare},
+      {"snapshot", &Operation::snapshot},
+      {"backup", &Operation::back_up},
+      {"repair", &Operation::repair},
+      {"recover", &Operation::recover},
+      {"hold-level", &Operation::hold_level},
+      {"release-level", &Operation::hold_level},
+      {"restart", &Operation::restart},
+      {"erase", &Operation::erase},
+      {"restore", &Operation::restore},
+      {"drain", &Operation::drain},
+      {"retire", &Operation::retire},
+      {"unretire", &Operation::unretire},
+      {"pause", &Operation::pause},
+      {"resume", &Operation::resume},
+      {"add-group", &Operation::add_group},
+  });
+  static_assert(std::ranges::equal(kFunctions, kVerbs, {}, &Row::first, &Verb::name),
+                "each verb needs a function");
+  return std::ranges::find(kFunctions, verb.name, &Row::first)->second;
+}
+
 Operation::Outcome Operation::dispatch() {
   const auto verb = verb_of(request_);
   if (!verb) return verb.error();
@@ -44,9 +85,10 @@ Operation::Outcome Operation::dispatch() {
   auto ready = admit(*verb);
   if (ready) ready = look();
   if (!ready) return std::move(ready).error();
-  if (verb->scope == Verb::Scope::view) return show();
-  if (verb->scope == Verb::Scope::group) return change_group();
-  return verb->scope == Verb::Scope::member ? change_self() : change_placement();
+  if (verb->scope == Verb::Scope::placement && target_.cluster == nullptr)
+    return Error(Errc::not_supported, word(0) + " needs a program with PlacementOptions");
+  const Function function = function_of(*verb);
+  return verb->scope == Verb::Scope::group ? at_working_replica(function) : (this->*function)();
 }
 
 Result<void> Operation::admit(const Verb& verb) const {
@@ -66,26 +108,23 @@ Result<void> Operation::look() {
   return {};
 }
 
-Operation::Outcome Operation::show() {
-  const auto listing = [this](const Table& table) {
-    return Reply{Reply::Kind::done, request_.is_json ? table.json() + "\n" : table.text()};
-  };
-  if (is("groups")) return listing(groups_table(view_));
-  if (is("events")) return listing(events_table(view_));
-  if (is("members")) {
-    const auto known = check_group();
-    return known ? Outcome(listing(members_table(view_, group()))) : known.error();
-  }
-  while (is("wait")) {
-    const std::string reason = reason_to_wait(view_);
-    if (reason.empty()) break;
-    progress_(reason);
-    const auto seen =
-        runtime::sleep_unless(stop_, std::chrono::milliseconds(500)) ? look() : Errc::stopped;
-    if (!seen) return seen.error();
-  }
+Operation::Outcome Operation::show_status() {
   return Reply{view_.problems.empty() ? Reply::Kind::done : Reply::Kind::unwell,
                request_.is_json ? status_json(view_) : status_text(view_)};
+}
+
+Operation::Outcome Operation::wait() {
+  for (std::string reason; !(reason = reason_to_wait(view_)).empty();) {
+    progress_(reason);
+    if (!runtime::sleep_unless(stop_, std::chrono::milliseconds(500))) return Errc::stopped;
+    if (auto seen = look(); !seen) return std::move(seen).error();
+  }
+  return show_status();
+}
+
+Operation::Outcome Operation::list_members() {
+  if (auto known = check_group(); !known) return std::move(known).error();
+  return listing(members_table(view_, group()));
 }
 
 Result<void> Operation::check_group() const {

@@ -7,7 +7,7 @@
 
 #include "control/explain.hpp"
 #include "control/protocol.hpp"
-#include "control/table.hpp"
+#include "control/show.hpp"
 #include "control/target.hpp"
 #include "runtime/awaited.hpp"
 
@@ -31,11 +31,21 @@ class Operation {
  private:
   using Outcome = Result<Reply>;
 
+  using Function = Outcome (Operation::*)();
+
   // operation.cpp
+  [[nodiscard]] static Function function_of(const Verb& verb);
   [[nodiscard]] Outcome dispatch();
   [[nodiscard]] Result<void> admit(const Verb& verb) const;
   [[nodiscard]] Result<void> look();
-  [[nodiscard]] Outcome show();
+  [[nodiscard]] Outcome show_status();
+  [[nodiscard]] Outcome wait();
+  [[nodiscard]] Outcome list_groups() { return listing(groups_table(view_)); }
+  [[nodiscard]] Outcome list_events() { return listing(events_table(view_)); }
+  [[nodiscard]] Outcome list_members();
+  [[nodiscard]] Reply listing(const Table& table, Reply::Kind kind = Reply::Kind::done) const {
+    return {kind, request_.is_json ? table.json() + "\n" : table.text()};
+  }
   [[nodiscard]] Result<void> check_group() const;
   /// Sets node_.
   [[nodiscard]] Result<void> find_replica();
@@ -48,17 +58,18 @@ class Operation {
   void log(LogLevel level, std::string_view event, const std::string& text) const;
 
   // operation_group.cpp
-  [[nodiscard]] Outcome change_group();
+  [[nodiscard]] Outcome at_working_replica(Function function);
   [[nodiscard]] NodeId choose_host() const;
   [[nodiscard]] Outcome forward(NodeId host) const;
   [[nodiscard]] Outcome add_member();
-  [[nodiscard]] Outcome change_member();
+  [[nodiscard]] Outcome promote();
+  [[nodiscard]] Outcome remove();
   [[nodiscard]] Outcome move_leader();
   [[nodiscard]] Outcome move_replica();
   [[nodiscard]] Outcome compare();
 
   // operation_member.cpp
-  [[nodiscard]] Outcome change_self();
+  [[nodiscard]] Outcome snapshot();
   [[nodiscard]] Outcome hold_level();
   [[nodiscard]] Outcome back_up();
   [[nodiscard]] Outcome repair();
@@ -66,10 +77,22 @@ class Operation {
   [[nodiscard]] Result<void> check_survivor(const GroupView& lost) const;
 
   // operation_host.cpp
-  [[nodiscard]] Outcome change_host();
+  [[nodiscard]] Outcome drain();
+  [[nodiscard]] Outcome restart();
+  [[nodiscard]] Outcome restore();
+  [[nodiscard]] Outcome erase();
+  [[nodiscard]] Result<void> check_host() const;
+  /// Returns the words for this host's replica of the request's group.
+  [[nodiscard]] Result<std::string> own_replica() const;
   [[nodiscard]] Result<void> order(GroupId id, std::optional<ReplicaOptions> start) const;
   [[nodiscard]] Result<std::vector<Member>> hosts_from(std::size_t first_word) const;
-  [[nodiscard]] Outcome change_placement();
+  [[nodiscard]] Outcome pause();
+  [[nodiscard]] Outcome resume();
+  [[nodiscard]] Outcome add_group();
+  [[nodiscard]] Outcome retire();
+  [[nodiscard]] Outcome unretire();
+  [[nodiscard]] Result<NodeId> set_retired(bool is_retired) const;
+  [[nodiscard]] Result<void> change_list(const placement::ListChange& wanted) const;
   [[nodiscard]] Result<void> await_empty(NodeId host) const;
 
   /// Calls `start` with a completion token for node_, and waits.

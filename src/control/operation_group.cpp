@@ -6,7 +6,7 @@
 
 namespace raftkit::control {
 
-Operation::Outcome Operation::change_group() {
+Operation::Outcome Operation::at_working_replica(Function function) {
   if (auto known = check_group(); !known) return std::move(known).error();
   constexpr int looks_for_an_election = 20;
   for (int looks = 0; looks < looks_for_an_election; ++looks) {
@@ -17,10 +17,7 @@ Operation::Outcome Operation::change_group() {
   }
   if (const NodeId host = choose_host(); host != view_.self && progress_) return forward(host);
   if (auto found = find_replica(); !found) return std::move(found).error();
-  if (is("add-learner") || is("add-witness")) return add_member();
-  if (is("promote") || is("remove")) return change_member();
-  if (is("move-leader")) return move_leader();
-  return is("compare") ? compare() : move_replica();
+  return (this->*function)();
 }
 
 /// A single member that is removed exits, and could not send its answer to this one.
@@ -77,13 +74,17 @@ Operation::Outcome Operation::add_member() {
   return done({}, message, *id);
 }
 
-Operation::Outcome Operation::change_member() {
+Operation::Outcome Operation::promote() {
+  const auto member = view_.find_member(group(), word(1));
+  if (!member) return member.error();
+  return done(call([&](auto token) { node_->async_promote(member->id, std::move(token)); }),
+              view_.name_of(member->host) + " is a voter.");
+}
+
+Operation::Outcome Operation::remove() {
   const auto member = view_.find_member(group(), word(1));
   if (!member) return member.error();
   const std::string name = view_.name_of(member->host);
-  if (is("promote"))
-    return done(call([&](auto token) { node_->async_promote(member->id, std::move(token)); }),
-                name + " is a voter.");
   const auto copies =
       std::ranges::count_if(view_.groups.at(group()).newest.members, [&](const MemberReport& each) {
         return each.is_voter && !each.is_witness && each.id != member->id;
@@ -145,8 +146,7 @@ Operation::Outcome Operation::compare() {
         {view_.name_of(member.host), compared->index.value, agrees ? "agrees" : otherwise});
     do_all_agree = do_all_agree && agrees;
   }
-  return Reply{do_all_agree ? Reply::Kind::done : Reply::Kind::unwell,
-               request_.is_json ? table.json() + "\n" : table.text()};
+  return listing(table, do_all_agree ? Reply::Kind::done : Reply::Kind::unwell);
 }
 
 }  // namespace raftkit::control

@@ -24,72 +24,111 @@ Result<void> Operation::order(GroupId id, std::optional<ReplicaOptions> start) c
   return ended.wait(stop_);
 }
 
-Operation::Outcome Operation::change_host() {
-  if (target_.host == nullptr)
-    return Error(Errc::not_supported,
-                 word(0) + " needs a host of many groups, and this is a single member");
-  const auto hosts = hosts_from(is("restore") ? 3 : 1);
-  if (!hosts) return hosts.error();
-  if (is("drain")) {
-    if (view_.placement)
-      return Error(Errc::not_supported, "the cluster would move the replicas back: use retire");
-    const auto drained = call([&](auto token) {
-      target_.host->drain(hosts->front().id,
-                          {std::next(hosts->begin()), hosts->end()},
-                          {std::move(token), target_.engine->executor(), detail::Effect::unknown});
-    });
-    return done(drained, "No group of this host has a replica on " + word(1) + " any more.");
-  }
+Result<void> Operation::check_host() const {
+  if (target_.host != nullptr) return {};
+  return Error(Errc::not_supported,
+               word(0) + " needs a host of many groups, and this is a single member");
+}
+
+Result<std::string> Operation::own_replica() const {
+  if (auto is_host = check_host(); !is_host) return std::move(is_host).error();
   if (!request_.group) return check_group().error();
-  const std::string replica =
-      "The replica of " + describe({group()}) + " on " + view_.name_of(view_.self);
-  if (is("restart")) return done(order(group(), ReplicaOptions()), replica + " runs.");
-  if (is("restore")) {
-    const auto generation = parse_decimal(word(2));
-    if (!generation)
-      return Error(Errc::invalid_argument,
-                   word(2) + " is not a generation: give all hosts the same new number");
-    if (view_.groups[group()].leader != NodeId{0} &&
-        !view_.find_member(group(), to_string(view_.self)))
-      return Error(Errc::already_exists, "the group runs on other hosts: erase its replicas first");
-    if (!request_.is_confirmed)
-      return question(replica + " starts from " + word(1) +
-                      ", which must be a backup of this very group. All later writes are lost.");
-    return done(order(group(), ReplicaOptions{*hosts, seed_from_backup(word(1)), *generation}),
-                replica + " is restored.");
-  }
+  return "The replica of " + describe({group()}) + " on " + view_.name_of(view_.self);
+}
+
+Operation::Outcome Operation::drain() {
+  if (auto is_host = check_host(); !is_host) return std::move(is_host).error();
+  const auto hosts = hosts_from(1);
+  if (!hosts) return hosts.error();
+  if (view_.placement)
+    return Error(Errc::not_supported, "the cluster would move the replicas back: use retire");
+  const auto drained = call([&](auto token) {
+    target_.host->drain(hosts->front().id,
+                        {std::next(hosts->begin()), hosts->end()},
+                        {std::move(token), target_.engine->executor(), detail::Effect::unknown});
+  });
+  return done(drained, "No group of this host has a replica on " + word(1) + " any more.");
+}
+
+Operation::Outcome Operation::restart() {
+  const auto replica = own_replica();
+  if (!replica) return replica.error();
+  return done(order(group(), ReplicaOptions()), *replica + " runs.");
+}
+
+Operation::Outcome Operation::restore() {
+  const auto replica = own_replica();
+  if (!replica) return replica.error();
+  const auto hosts = hosts_from(3);
+  if (!hosts) return hosts.error();
+  const auto generation = parse_decimal(word(2));
+  if (!generation)
+    return Error(Errc::invalid_argument,
+                 word(2) + " is not a generation: give all hosts the same new number");
+  if (view_.groups[group()].leader != NodeId{0} &&
+      !view_.find_member(group(), to_string(view_.self)))
+    return Error(Errc::already_exists, "the group runs on other hosts: erase its replicas first");
+  if (!request_.is_confirmed)
+    return question(*replica + " starts from " + word(1) +
+                    ", which must be a backup of this very group. All later writes are lost.");
+  return done(order(group(), ReplicaOptions{*hosts, seed_from_backup(word(1)), *generation}),
+              *replica + " is restored.");
+}
+
+Operation::Outcome Operation::erase() {
+  const auto replica = own_replica();
+  if (!replica) return replica.error();
   if (!target_.host->is_stored(group()))
     return Error(Errc::not_found, "this host stores no replica of " + describe({group()}));
-  if (request_.is_confirmed) return done(order(group(), std::nullopt), replica + " is erased.");
+  if (request_.is_confirmed) return done(order(group(), std::nullopt), *replica + " is erased.");
   const auto others = std::ranges::count_if(
       view_.groups[group()].replicas,
       [this](const auto& each) { return each.first != view_.self && each.second.is_sound; });
-  return question(replica +
+  return question(*replica +
                   " is deleted with all its data. Sound copies on other hosts that answer: " +
                   std::to_string(others) + ".");
 }
 
-Operation::Outcome Operation::change_placement() {
-  if (target_.cluster == nullptr)
-    return Error(Errc::not_supported, word(0) + " needs a program with PlacementOptions");
-  const auto change = [this](const placement::ListChange& wanted) {
-    return call([&](auto token) {
-      target_.cluster->change(
-          wanted, {std::move(token), target_.engine->executor(), detail::Effect::unknown});
-    });
-  };
-  if (is("pause")) return done(change({.paused = true}), "The placement is paused.");
-  if (is("resume")) return done(change({.paused = false}), "The placement goes on.");
-  if (is("add-group"))
-    return done(request_.group ? change({.added = {{group(), {}}}}) : check_group(),
-                "The cluster has " + describe({group()}) + ".");
+Result<void> Operation::change_list(const placement::ListChange& wanted) const {
+  return call([&](auto token) {
+    target_.cluster->change(
+        wanted, {std::move(token), target_.engine->executor(), detail::Effect::unknown});
+  });
+}
+
+Operation::Outcome Operation::pause() {
+  return done(change_list({.paused = true}), "The placement is paused.");
+}
+
+Operation::Outcome Operation::resume() {
+  return done(change_list({.paused = false}), "The placement goes on.");
+}
+
+Operation::Outcome Operation::add_group() {
+  return done(request_.group ? change_list({.added = {{group(), {}}}}) : check_group(),
+              "The cluster has " + describe({group()}) + ".");
+}
+
+Result<NodeId> Operation::set_retired(bool is_retired) const {
   const auto host = view_.find_host(word(1));
   if (!host) return host.error();
   if (!view_.hosts.contains(host->id))
     return Error(Errc::peer_not_found, "the cluster has no host " + word(1));
-  const auto changed = change({.retired = {{host->id, is("retire")}}});
-  if (!changed || is("unretire")) return done(changed, word(1) + " gets replicas again.");
-  return done(await_empty(host->id), word(1) + " is empty, and may be stopped.");
+  auto changed = change_list({.retired = {{host->id, is_retired}}});
+  if (!changed) return std::move(changed).error();
+  return host->id;
+}
+
+Operation::Outcome Operation::retire() {
+  const auto host = set_retired(true);
+  if (!host) return host.error();
+  return done(await_empty(*host), word(1) + " is empty, and may be stopped.");
+}
+
+Operation::Outcome Operation::unretire() {
+  const auto host = set_retired(false);
+  if (!host) return host.error();
+  return done({}, word(1) + " gets replicas again.");
 }
 
 Result<void> Operation::await_empty(NodeId host) const {

@@ -9,13 +9,8 @@
 
 namespace raftkit::control {
 
-Operation::Outcome Operation::change_self() {
-  if (is("hold-level") || is("release-level")) return hold_level();
-  if (is("backup")) return back_up();
-  if (is("recover")) return recover();
-  if (!is("snapshot") && !is("repair")) return change_host();
+Operation::Outcome Operation::snapshot() {
   if (auto found = find_replica(); !found) return std::move(found).error();
-  if (is("repair")) return repair();
   const auto index = call<Index>([&](auto token) { node_->async_snapshot(std::move(token)); });
   return index ? done({},
                       "The snapshot covers the entries up to " + std::to_string(index->value) + ".")
@@ -79,6 +74,7 @@ Operation::Outcome Operation::back_up() {
 }
 
 Operation::Outcome Operation::repair() {
+  if (auto found = find_replica(); !found) return std::move(found).error();
   std::optional<NodeId> source;
   if (request_.words.size() > 1) {
     const auto member = view_.find_member(group(), word(1));

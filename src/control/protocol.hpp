@@ -1,6 +1,7 @@
 // What raftkit-ctl and a member tell each other. A connection carries one request and its replies.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -60,7 +61,42 @@ struct Verb {
   std::string_view help;
 };
 
-[[nodiscard]] std::span<const Verb> verbs();
+using Scope = Verb::Scope;
+
+inline constexpr auto kVerbs = std::to_array<Verb>({
+    {Scope::view, "status", "", "Say whether all is well, and list members or hosts."},
+    {Scope::view, "wait", "", "Wait until all is well and nothing moves."},
+    {Scope::view, "groups", "", "List the groups with their leaders and lag."},
+    {Scope::view, "members", "", "List the members of a group."},
+    {Scope::view, "events", "", "List the latest log lines of all members."},
+    {Scope::group, "add-learner", "PEER-URL|HOST", "Add a member that does not vote yet."},
+    {Scope::group, "add-witness", "PEER-URL|HOST", "Add a voter that stores no data."},
+    {Scope::group, "promote", "MEMBER", "Make a voter of a learner that has caught up."},
+    {Scope::group, "remove", "MEMBER", "Remove a member for good."},
+    {Scope::group, "move-leader", "[MEMBER]", "Hand the leadership over."},
+    {Scope::group, "add-replica", "HOST", "Add a voter on a host."},
+    {Scope::group, "move-replica", "HOST HOST", "Move a voter from one host to another."},
+    {Scope::group, "compare", "", "Compare the digests of all replicas."},
+    {Scope::member, "snapshot", "", "Take a snapshot, and shorten the log."},
+    {Scope::member, "backup", "PATH", "Save a group to a file, or all to a directory."},
+    {Scope::member, "repair", "[MEMBER]", "Replace a suspended or disputed state."},
+    {Scope::member, "recover", "", "Go on alone after the loss of the quorum."},
+    {Scope::member, "hold-level", "LEVEL", "Keep the level from rising, until the next start."},
+    {Scope::member, "release-level", "", "Let the level rise again."},
+    {Scope::member, "restart", "", "Start a host's replica that has failed."},
+    {Scope::member, "erase", "", "Delete a host's replica."},
+    {Scope::member,
+     "restore",
+     "PATH GENERATION HOST...",
+     "Found a group on these hosts from a backup."},
+    {Scope::member, "drain", "HOST HOST...", "Move this host's groups off the first host named."},
+    {Scope::placement, "retire", "HOST", "Empty a host, and wait until it may be stopped."},
+    {Scope::placement, "unretire", "HOST", "Give a retired host replicas again."},
+    {Scope::placement, "pause", "", "Begin no further moves."},
+    {Scope::placement, "resume", "", "End a pause."},
+    {Scope::placement, "add-group", "", "Add the group that --group names."},
+});
+
 /// Errors: invalid_argument, for an unknown verb or a wrong number of arguments.
 [[nodiscard]] Result<Verb> verb_of(const Request& request);
 [[nodiscard]] std::optional<std::uint64_t> parse_decimal(std::string_view word);

@@ -34,7 +34,7 @@ member's user or as root. The default command is status.
   --help, --version
 )";
   std::optional<Verb::Scope> scope;
-  for (const Verb& verb : control::verbs()) {
+  for (const Verb& verb : control::kVerbs) {
     if (scope != verb.scope)
       text.append("\n").append(headings.at(static_cast<std::size_t>(verb.scope))).append("\n");
     scope = verb.scope;
