@@ -1,53 +1,11 @@
 # Registers tests, and assigns each to a lane. docs/testing.md describes the lanes.
 
-# The patterns match whole test names. A test is long if a part lists it, and else takes turns if take_turns() lists it. Of the
-# others, the following are quick, and the rest are in the lane `ci`.
+# The patterns match whole test names. A test is long if a part lists it. Of the others, the following are quick, and the rest are in
+# the lane `ci`.
 set(RAFTKIT_LANE_quick
   "unit/(base|core|driver|sessions|shared_log|storage|wire|config|logging|tls|transport|host|hub|witness|guest|service|rocksdb)"
   "conformance/.*" "property/(simulation|simulated_(hosts|witness|damage))_brief"
   "cluster/quickstart" "tidy/(layers|functions|links)")
-
-# take_turns(<turn> <pattern> <subject>...)
-# .ci/run runs these slow tests when the seed picks their turn, and when their subject has changed. A subject is a file or a
-# folder, and the files that a test's command names belong to it. The turns should take equally long, including their builds.
-function(take_turns turn pattern)
-  string(MAKE_C_IDENTIFIER "${pattern}" key)
-  set(RAFTKIT_TURNS ${RAFTKIT_TURNS} ${key} PARENT_SCOPE)
-  set(RAFTKIT_TURN_${key} ${turn} ${pattern} ${ARGN} PARENT_SCOPE)
-endfunction()
-set(kv examples/kvstore)
-set(simulated src/base src/core src/driver src/hub src/runtime src/sessions src/storage src/wire)
-set(packaging CMakeLists.txt src/CMakeLists.txt src/cmake)
-
-take_turns(0 "package/(examples_of_.*|outside_ledger)" include tests/consumer)
-take_turns(0 "cluster/(auth_.*|differential_auth|rights)" ${kv}/auth ${kv}/rpc/auth tests/differential)
-take_turns(0 "cluster/(memory_caps|mixed_clients|limits|catch_up)" ${kv}/grpc ${kv}/process ${kv}/responses ${kv}/watch)
-take_turns(0 "cluster/(site_loss|bad_links.*|hanging_disk|new_member_with_late_clock)" src/transport src/tls tests/jepsen-lite)
-take_turns(0 "cluster/(shards_faults|upgrade_to_hosts)" src/hub examples/shards)
-take_turns(0 "cluster/grpc_.*" src/transport examples/grpc)
-
-take_turns(1 "package/(consumer|parent)" ${packaging} tests/consumer docs/embedding.md)
-take_turns(1 "tidy/headers" include)
-take_turns(1 "property/(cores|plans|quiet_hour|simulation|simulated_(hosts|moves|witness|restores))" ${simulated} src/testing tests/property)
-take_turns(1 "cluster/(reconfigurations|late_member|runbooks|hosts)" src/assembly ${kv}/deploy docs)
-take_turns(1 "cluster/(differential|etcdctl_transcript|go_clients|gateway|clients)"
-           ${kv}/gateway ${kv}/http ${kv}/json ${kv}/lease ${kv}/rpc ${kv}/server ${kv}/state_machine ${kv}/watch
-           tests/clients tests/differential)
-take_turns(1 "cluster/invocations" src/config tests/invocations)
-
-take_turns(2 "package/debian" ${packaging} ${kv}/package tests/packages)
-take_turns(2 "tidy/benchmarks" tests/bench tests/jepsen-lite)
-take_turns(2 "cluster/(notices_.*|power_cut_notices_no_sync)" tests/jepsen-lite)
-take_turns(2 "property/(hooks|simulation_(notices|shrinks)_.*)" src/testing tests/property)
-take_turns(2 "unit/(simulator|simulated_example|jobs_example|sqlite_example)"
-           src/testing tests/unit/testing examples/jobs examples/simulated examples/sqlite)
-take_turns(2 "(unit/rocksdb_example|cluster/word_count)" src/rocks examples/rocksdb)
-take_turns(2 "(property/placement_large|cluster/sharded_word_count)" src/placement examples/rocksdb)
-take_turns(2 "cluster/control_(hosts|page)" src/control src/ctl src/placement docs/control.md)
-take_turns(2 "cluster/tutorial" src/ctl examples/counter examples/rocksdb docs/tutorial.md)
-take_turns(2 "cluster/(full_disks|ways_out|hardship|power_cut)" src/storage ${kv}/maintenance ${kv}/mvcc docs/troubleshooting.md)
-take_turns(2 "cluster/(round_trips|etcd_directories)" ${kv}/backup ${kv}/migration)
-take_turns(2 "cluster/(methods_with_)?setups" tests/jepsen-lite tests/states)
 
 # The long tests, by the part of .ci/long that runs them. The first part that matches has the test.
 set(RAFTKIT_LONG_PARTS upgrade older clusters packages fresh seeds)
@@ -81,23 +39,12 @@ function(is_listed variable name)
   endforeach()
 endfunction()
 
-# find_lane(<name>): sets `labels` to the test's lane, followed by its part or turn, and `subject`.
+# find_lane(<name>): sets `labels` to the test's lane, followed by its part.
 function(find_lane name)
-  set(subject "" PARENT_SCOPE)
   foreach(part IN LISTS RAFTKIT_LONG_PARTS)
     is_listed(is_long ${name} ${RAFTKIT_PART_${part}})
     if(is_long)
       set(labels long part_${part} PARENT_SCOPE)
-      return()
-    endif()
-  endforeach()
-  foreach(key IN LISTS RAFTKIT_TURNS)
-    set(row ${RAFTKIT_TURN_${key}})
-    list(POP_FRONT row turn pattern)
-    if(name MATCHES "^${pattern}$")
-      set(labels ci turn_${turn} PARENT_SCOPE)
-      list(JOIN row " " subject)
-      set(subject "${subject}" PARENT_SCOPE)
       return()
     endif()
   endforeach()
@@ -145,9 +92,8 @@ function(raftkit_test name)
   add_test(NAME ${name} ${configurations}
            COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/runner/run_test.py ${PROJECT_BINARY_DIR} ${name}
                    ${emulator} ${ARG_COMMAND})
-  # selection.py reads the targets and the subject from here.
-  set(variables "RAFTKIT_SHARED_DIR=set:${RAFTKIT_SHARED_DIR}" "RAFTKIT_SLOWDOWN=set:${slowdown}" "RAFTKIT_TARGETS=set:${targets}"
-                "RAFTKIT_SUBJECT=set:${subject}")
+  # selection.py reads the targets from here.
+  set(variables "RAFTKIT_SHARED_DIR=set:${RAFTKIT_SHARED_DIR}" "RAFTKIT_SLOWDOWN=set:${slowdown}" "RAFTKIT_TARGETS=set:${targets}")
   set_tests_properties(${name} PROPERTIES
     LABELS "${kind};${labels}" TIMEOUT ${ARG_TIMEOUT} SKIP_RETURN_CODE 77 ENVIRONMENT_MODIFICATION "${variables}")
   if(kind STREQUAL "cluster")

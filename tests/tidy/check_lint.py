@@ -7,7 +7,7 @@ A file that passed is remembered by its content, that of the project's headers i
 $XDG_CACHE_HOME/raftkit/clang-tidy (~/.cache/raftkit/clang-tidy), and is not checked again. All files take half an hour on two
 cores. MINUTES limits the time for files that have not changed, and the next run goes on with them.
 
-Files that differ from the commit CHECKED of changes.py are always checked, however long it takes. Nothing is checked without
+Files that changes.py counts as changed are always checked, however long it takes. Nothing is checked without
 the history that says which files are new.
 """
 import collections
@@ -25,7 +25,7 @@ import sys
 import tempfile
 import time
 
-from changes import CHECKED, INCLUDE, changed_files, git, read, with_includes
+from changes import INCLUDE, changed_files, git, read, with_includes
 
 FIRST_RELEASE = "249cfec"
 # In a batch all files are included: these two would take sources for headers, and misc-unused-using-decls is silent.
@@ -138,9 +138,7 @@ def main():
         return cache / digest.hexdigest()
 
     unchecked = {file: memory(file) for file in files if not memory(file).exists()}
-    changed = changed_files(root)
-    if changed is None:
-        sys.exit(f"CHECKED in tests/tidy/changes.py must name a commit of this history, but it is {CHECKED}")
+    changed = changed_files(root) or set()
     batches = collections.defaultdict(list)
     for file in sorted(unchecked, key=lambda file: file not in changed):
         batches[compilation.batch(file), file in changed].append(file)

@@ -3,9 +3,9 @@
 
 usage: changed_first.py ROOT PRESET MINUTES
 
-A source is always compiled if it differs from the commit CHECKED of tests/tidy/changes.py. So is one source for each header
-that differs. The other sources are compiled until MINUTES have passed. The programs are linked once no source is left. Without
-the commit CHECKED, every source counts as changed.
+A source is always compiled if tests/tidy/changes.py counts it as changed. So is one source for each such
+header. The other sources are compiled until MINUTES have passed. The programs are linked once no source is left. With
+a short history, every source counts as changed.
 
 Exit status: 0 everything is built, 1 the build failed, 3 nothing failed but some sources wait for the next run.
 """

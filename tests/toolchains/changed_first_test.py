@@ -48,12 +48,12 @@ class ChangedFirst(unittest.TestCase):
         result = subprocess.run(command, cwd=self.root, capture_output=True, text=True, check=False)
         self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
 
-    def name_checked(self, commit: str) -> None:
+    def count_as_recent(self, commits: int) -> None:
         text = (TESTS / "tidy/changes.py").read_text()
-        self.write("tests/tidy/changes.py", re.sub(r'CHECKED = "\w+"', f'CHECKED = "{commit}"', text))
+        self.write("tests/tidy/changes.py", re.sub(r"RECENT_COMMITS = \d+", f"RECENT_COMMITS = {commits}", text))
 
     def declare_checked(self) -> None:
-        self.name_checked("HEAD")
+        self.count_as_recent(0)
         self.must("git", "add", ".")
         self.must("git", "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false",
                   "commit", "--message=checked")
@@ -85,8 +85,8 @@ class ChangedFirst(unittest.TestCase):
         self.declare_checked()
         self.expect(60, 1, "two.cpp:1:1: error")
 
-    def test_without_the_checked_commit_nothing_waits(self) -> None:
-        self.name_checked("0000000")
+    def test_with_a_short_history_nothing_waits(self) -> None:
+        self.count_as_recent(5)
         self.expect(0, 0, "all 3 sources compile")
 
 
