@@ -1,4 +1,4 @@
-# Sourced by .ci/run and .ci/long: moves to the repository's root, finds the optional test data, and times the steps.
+# Sourced by the scripts in .ci: moves to the repository's root, finds the optional test data, and times the steps.
 # shellcheck shell=bash disable=SC1091,SC2154 # debian_packages.sh, which is checked by itself
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
 . src/cmake/debian_packages.sh
@@ -52,4 +52,33 @@ timed() {
 print_table() {
   printf '%s\n' "step seconds CPU result" "${table[@]}" "total $SECONDS $(cpu_seconds)" |
     awk '{ printf "%-12s %8s %8s  %s\n", $1, $2, $3, $4 }'
+}
+
+ensure_kube_apiserver() {
+  local folder=${XDG_CACHE_HOME:-$HOME/.cache}/raftkit/kubernetes
+  ensure_packages busybox crun dnsmasq-base
+  PATH=$PATH:$folder/bin
+  { command -v kube-apiserver && command -v kubectl; } || ! command -v micromamba ||
+    micromamba create -y -p "$folder" -c conda-forge kubernetes-server kubernetes-client
+}
+
+# long_tests PRESET PART [CTEST-ARGUMENT...]: the tests that tests/Lanes.cmake gives to the part.
+long_tests() { tests/run.sh "$1" -C long -L "^part_$2\$" "${@:3}"; }
+
+logged() { "${@:2}" 2>&1 | tee "$1"; }
+
+# run_each STEP...: calls the script's run_step for each, also after a failure, and ends with what was skipped and the table.
+run_each() {
+  local step failed=()
+  export RAFTKIT_SEED=${RAFTKIT_SEED:-$SRANDOM}
+  ensure_packages "${build_packages[@]}" "${kvstore_packages[@]}" "${quick_test_packages[@]}"
+  mkdir -p build/long
+  for step in "$@"; do
+    echo "=== $step (after $SECONDS s, with RAFTKIT_SEED=$RAFTKIT_SEED); the log is build/long/$step.log"
+    timed "$step" logged "build/long/$step.log" run_step "$step"
+    is_one_of "$status" 0 77 || failed+=("$step")
+  done
+  for step in "$@"; do { grep -aE 'SKIPPED|^repeat it with' "build/long/$step.log" || true; } | sort -u; done
+  print_table
+  [ ${#failed[@]} -eq 0 ] || fail "failed: ${failed[*]}"
 }

@@ -7,21 +7,25 @@ set(RAFTKIT_LANE_quick
   "conformance/.*" "property/(simulation|simulated_(hosts|witness|damage))_brief"
   "cluster/quickstart" "tidy/(layers|functions|links)")
 
-# The long tests, by the part of .ci/long that runs them. The first part that matches has the test.
-set(RAFTKIT_LONG_PARTS upgrade older clusters packages fresh seeds)
+# The long tests, by the step of .ci/release or the part of .ci/long that runs them. The first that matches has the test.
+set(RAFTKIT_LONG_PARTS simulations faults upgrade packages seeds clusters older ways)
+set(RAFTKIT_PART_simulations "property/.*_fresh")
+set(RAFTKIT_PART_faults "cluster/(faults_long|witness_under_faults_3|kubernetes)")
 set(RAFTKIT_PART_upgrade "cluster/(mixed_versions|released_data)_${RAFTKIT_PREVIOUS_VERSION}" "cluster/verdicts_after_upgrade")
-set(RAFTKIT_PART_older "cluster/(mixed_versions_.*|released_data_.*|witnesses_after_upgrade|upgrade_release_to_hosts)")
-set(RAFTKIT_PART_clusters
-  "cluster/(site_loss_[35]|witness_under_faults_[35]|shards_faults_1000|auth_guards_stalls|kill_leaders|.*_long)"
-  "cluster/(states|kubernetes.*|rights_under_faults|witness_bytes|npm_clients)" "unit/million_leases")
-set(RAFTKIT_PART_packages "package/(containers|on_bare_debian|way_.*|examples_of_0.[1-5].0|outside_(queue|sqlite|metastore|respkv|workq))")
-set(RAFTKIT_PART_fresh "property/.*_fresh")
+set(RAFTKIT_PART_packages "package/(containers|on_bare_debian|examples_of_0.[1-5].0|outside_(queue|sqlite|metastore|respkv|workq))")
 set(RAFTKIT_PART_seeds "property/(.*_model_large|.*_many.*)")
+set(RAFTKIT_PART_clusters
+  "cluster/(site_loss_[35]|witness_under_faults_5|shards_faults_1000|auth_guards_stalls|kill_leaders|.*_long)"
+  "cluster/(states|kubernetes_.*|rights_under_faults|witness_bytes|npm_clients)" "unit/million_leases")
+set(RAFTKIT_PART_older "cluster/(mixed_versions_.*|released_data_.*|witnesses_after_upgrade|upgrade_release_to_hosts)")
+set(RAFTKIT_PART_ways "package/way_.*")
 
-# What .ci/run runs once more under the sanitizer that the seed picks. .ci/long runs the other default tests too.
-set(RAFTKIT_LANE_tsan
-  "sanitizer/.*" "cluster/(linearizable_brief|rights|site_loss|round_trips|jobs_backup|shards_faults|encryption)")
-set(RAFTKIT_LANE_asan ${RAFTKIT_LANE_tsan} "fuzz/(messages|requests|snapshot_stream|wal_records|history_block|jwt|simple_token)")
+# What .ci/release runs once more under each sanitizer. sharded_word_count is a placed cluster of Services on RocksDB.
+set(sanitized "sanitizer/.*" "unit/service"
+              "cluster/(linearizable_brief|rights|site_loss|round_trips|jobs_backup|shards_faults|encryption|sharded_word_count)")
+set(RAFTKIT_LANE_tsan ${sanitized} "unit/(host|transport)")
+set(RAFTKIT_LANE_asan ${sanitized} "unit/(core|driver|storage)"
+                      "fuzz/(messages|requests|snapshot_stream|wal_records|history_block|jwt|simple_token)")
 # .ci/long leaves these out under ThreadSanitizer, because each core or simulated cluster runs on one thread. Two simulations
 # remain: simulation_brief, which may use LevelDB, and simulated_witness, which runs two seeds at once.
 set(RAFTKIT_LANE_sequential

@@ -17,7 +17,7 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  # Each change gets the steps of .ci/run, with both sanitizers. The nightly run adds every part of .ci/long.
+  # Each change gets the steps of .ci/run. The nightly run adds those of .ci/release, and every part of .ci/long.
   plan:
     runs-on: ubuntu-24.04
     outputs:
@@ -30,7 +30,8 @@ jobs:
         shell: bash
         run: |
           checks=$({
-            printf 'run %s\n' 'quickstart quick' ci asan tsan 'newest lint'
+            printf 'run %s\n' 'quickstart quick' ci 'newest lint'
+            if $IS_FULL; then printf 'release %s\n' simulations asan tsan faults upgrade packages; fi
             if $IS_FULL; then .ci/long --parts | sed 's/^/long /'; fi
           } | jq --raw-input . | jq --slurp --compact-output .)
           echo "checks=$checks" >>"$GITHUB_OUTPUT"

@@ -67,6 +67,6 @@ class Run:
 def sources():
     listed = subprocess.run(["git", "-C", ROOT, "ls-files", "-co", "--exclude-standard", "-z"], capture_output=True,
                             check=True).stdout.decode().split("\0")
-    # A new mutant, a page or an entry in .ci/passed changes nothing that is examined.
+    # A new mutant, a page or a script in .ci changes nothing that is examined.
     return {name for name in listed if name and (ROOT / name).is_file()
             and (name == BUILT_PAGE or not name.startswith((".ci/", "docs/", "tests/mutants/")))}

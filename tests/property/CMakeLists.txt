@@ -60,7 +60,7 @@ raftkit_test(property/simulated_witness COMMAND $<TARGET_FILE:raftkit-sim> --wit
 raftkit_test(property/simulated_restores COMMAND $<TARGET_FILE:raftkit-sim> --first {seed} --seeds 60 --seconds 30 --restore --jobs 2)
 
 # A few seeds of each simulation for every submission, 7,200 in all for the release check, and many for the part `seeds`. Those come
-# in portions, because .ci/long resumes between two tests.
+# in portions, so that a failure names a short run.
 function(simulation_lanes name few fresh portions)
   set(command $<TARGET_FILE:raftkit-sim> ${ARGN})
   raftkit_test(property/${name}_brief COMMAND ${command} --first {seed} --seeds ${few} --jobs 1)
@@ -151,5 +151,6 @@ target_include_directories(placement-sim PRIVATE ${PROJECT_SOURCE_DIR}/src ${PRO
 target_link_libraries(placement-sim PRIVATE raftkit::raftkit raftkit::testing raftkit::wire raftkit_warnings)
 raftkit_test_code(placement-sim)
 raftkit_test(property/placement COMMAND $<TARGET_FILE:placement-sim> {seed} 60)
+raftkit_test(property/placement_fresh TIMEOUT 1800 COMMAND $<TARGET_FILE:placement-sim> {seed} 1000)
 raftkit_test(property/placement_many COMMAND $<TARGET_FILE:placement-sim> {seed} 2000)
 raftkit_test(property/placement_large COMMAND $<TARGET_FILE:placement-sim> {seed} large)

@@ -7,7 +7,6 @@ usage: run_test.py BUILD-DIRECTORY NAME COMMAND...
 * {shared} becomes RAFTKIT_SHARED_DIR. The test is skipped if that path does not exist.
 * A test that succeeds but has printed SKIPPED has left out a part, and counts as skipped.
 * A report of a sanitizer from any process fails the test. Reports go to files, because tests kill servers and ignore their output.
-* RAFTKIT_RESUME may name a directory that remembers the tests that have passed. Such a test only prints its output again.
 
 Exit status: 0 passed, 1 failed, 77 skipped. Reports and the reasons for a skip stay in BUILD-DIRECTORY/results/NAME.
 The file `output` there grows while the test runs, whereas ctest shows nothing until the test ends.
@@ -42,8 +41,7 @@ def environment(seed: str, results: pathlib.Path) -> dict[str, str]:
     defaults = {"RC_PARAMS": f"seed={seed}", "ASAN_OPTIONS": log, "UBSAN_OPTIONS": f"{log} print_stacktrace=1",
                 "TSAN_OPTIONS": f"{log} suppressions='{HERE}/tsan.supp'"}
     settings = {name: f"{value} {os.environ.get(name, '')}".strip() for name, value in defaults.items()}
-    inherited = {name: value for name, value in os.environ.items() if name != "RAFTKIT_RESUME"}
-    return {**inherited, **settings, "RAFTKIT_SEED": seed}
+    return {**os.environ, **settings, "RAFTKIT_SEED": seed}
 
 
 def run(command: list[str], seed: str, results: pathlib.Path) -> tuple[int, list[str]]:
@@ -74,10 +72,6 @@ def main() -> int:
     results = build / "results" / name
     shutil.rmtree(results, ignore_errors=True)
     results.mkdir(parents=True)
-    passed = pathlib.Path(os.environ["RAFTKIT_RESUME"], build.name, name) if os.environ.get("RAFTKIT_RESUME") else None
-    if passed and passed.exists():
-        sys.stdout.buffer.write(shutil.copyfile(passed, results / "output").read_bytes())
-        return 0
     status, skips = run(sys.argv[3:], seed, results)
 
     reports = sorted(results.glob("report.*"))
@@ -90,9 +84,6 @@ def main() -> int:
     if skips or status == SKIPPED:
         (results / "skipped").write_text("".join(f"{line}\n" for line in dict.fromkeys(skips or ["SKIPPED"])))
         return SKIPPED
-    if passed:
-        passed.parent.mkdir(parents=True, exist_ok=True)
-        shutil.copyfile(results / "output", passed)
     return 0
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Tests run_test.py.
 
-usage: run_test_test.py                      tests seeds, skips, failures and resuming
+usage: run_test_test.py                      tests seeds, skips and failures
        run_test_test.py PROGRAM BUG REPORT   tests that a bug in a child process fails a test that succeeds otherwise
 """
 import os
@@ -37,11 +37,6 @@ def main() -> None:
     expect(["sh", "-c", "echo SKIPPED; false"], 1, "exit status 1")
     expect(["ls", "{shared}/tmp"], SKIPPED, "needs tmp in RAFTKIT_SHARED_DIR")
     expect(["ls", "{shared}/tsan.supp"], 0, f"{HERE}/tsan.supp", RAFTKIT_SHARED_DIR=str(HERE))
-    with tempfile.TemporaryDirectory() as resume:  # Only a test that has passed is not run again.
-        expect(["false"], 1, "exit status 1", RAFTKIT_RESUME=resume)
-        expect(["echo", "SKIPPED"], SKIPPED, "SKIPPED", RAFTKIT_RESUME=resume)
-        expect(["sh", "-c", "echo first ${RAFTKIT_RESUME-run}"], 0, "first run", RAFTKIT_RESUME=resume)
-        expect(["false"], 0, "first run", RAFTKIT_RESUME=resume)
 
 
 if __name__ == "__main__":

@@ -13,12 +13,10 @@
 #   together              what the steps before have built forms one cluster, and simulates alike
 #
 # Systems, clones, logs and compiler caches stay in $RAFTKIT_TOOLCHAINS (default: ~/.cache/raftkit/toolchains).
-# With RAFTKIT_RESUME, which .ci/long sets, a step goes on after its last command that has passed.
 # shellcheck disable=SC1091 # they are checked by themselves
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . src/cmake/debian_packages.sh
-. tests/runner/resume.sh
 . tests/toolchains/conda_forge.sh
 . tests/toolchains/tree.sh
 
@@ -30,15 +28,15 @@ simulated_seeds=20
 # clone STEP: sets $checkout.
 clone() {
   checkout=$home/$1/raftkit
-  once "$1-erase" rm -rf "$checkout"
-  once "$1-clone" git clone --quiet "$root" "$checkout"
+  rm -rf "$checkout"
+  git clone --quiet "$root" "$checkout"
 }
 
 # bare_debian STEP SUITE [MMDEBSTRAP-ARGUMENT...]: sets $tree and $checkout. Only the compiler cache is kept from before.
 bare_debian() {
   tree=$home/$1/system
   clone "$1"
-  once "$1-system" install_debian "$@"
+  install_debian "$@"
 }
 
 install_debian() {
@@ -53,7 +51,7 @@ install_debian() {
   mv "$home/$1/ccache" "$tree/root/.cache/ccache"
 }
 
-inside() { once "$step-$*" in_tree "$tree" "$checkout" env RAFTKIT_RESUME=/src/raftkit/build/resume "$@"; }
+inside() { in_tree "$tree" "$checkout" "$@"; }
 
 # offer STEP DIRECTORY [LOADER-ARGUMENT...]: makes the programs in DIRECTORY callable from this system, for `together`.
 offer() {
@@ -171,9 +169,8 @@ for step in "$@"; do
   mkdir -p "$home/$step"
   echo "$step: running; the log is $home/$step/log"
   SECONDS=0
-  once "$step-log" rm -f "$home/$step/log" # The warnings of an interrupted run still count.
   # In the background, since a subshell in a condition would go on after an error.
-  once "$step" try "$step" >>"$home/$step/log" 2>&1 &
+  try "$step" >"$home/$step/log" 2>&1 &
   if wait $! && ! grep -E -A 5 'warning:|CMake (Deprecation )?Warning' "$home/$step/log"; then
     echo "$step: passed in $SECONDS s"
   else
