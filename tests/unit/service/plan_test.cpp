@@ -1,0 +1,166 @@
+// The placement's decisions, as a table of situations.
+#include "placement/plan.hpp"
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <catch2/catch.hpp>
+
+#include "raftkit/host_types.hpp"
+
+namespace raftkit::test::placement_plan {
+
+namespace {
+
+using Numbers = std::vector<std::uint64_t>;
+
+constexpr std::uint64_t kSteadyTicks = 10;
+constexpr std::uint64_t kGraceTicks = 100;
+
+/// Hosts are numbered from 1, and so are groups. The first voter of a group leads it.
+struct Situation {
+  std::uint64_t hosts = 4;
+  std::vector<Numbers> voters = {{1, 2, 3}};
+  std::uint64_t learner = 0;  ///< of group 1, in place of its last voter
+  std::set<std::uint64_t> silent = {};
+  std::set<std::uint64_t> retired = {};
+  std::set<std::uint64_t> full = {};
+  std::string zones = {};             ///< a letter for each host
+  std::uint64_t ticks = kGraceTicks;  ///< for which all this has lasted
+  bool is_paused = false;
+};
+
+struct Case {
+  const char* name;
+  Situation situation;
+  const char* orders;
+  const char* waiting = "";  ///< a part of the reasons
+};
+
+placement::HostList list_of(const Situation& given) {
+  placement::HostList list{.version = {}, .is_paused = given.is_paused, .is_begun = true};
+  for (std::uint64_t host = 1; host <= given.hosts; ++host) {
+    list.hosts[NodeId{host}] = {{.id = NodeId{host}},
+                                given.zones.empty() ? "" : given.zones.substr(host - 1, 1),
+                                std::to_string(host),
+                                given.retired.contains(host)};
+  }
+  for (const Numbers& voters : given.voters) {
+    placement::ListedGroup group{placement::Stage::placed};
+    for (const std::uint64_t host : voters)
+      group.hosts.push_back(NodeId{host});
+    list.groups.emplace(GroupId{list.groups.size() + 1}, std::move(group));
+  }
+  return list;
+}
+
+placement::Survey::Round round_of(const Situation& given,
+                                  const placement::HostList& list,
+                                  std::uint64_t now) {
+  placement::Survey::Round round{now, {}, {}};
+  for (const auto& [id, host] : list.hosts)
+    round.reports[id] = {host, list.version, !given.full.contains(id.value)};
+  for (const auto& [id, group] : list.groups) {
+    placement::LedGroup& led = round.reports[group.hosts.front()].led[id];
+    led.term = Term{1};
+    const auto add = [&, group_id = id](NodeId host, NodeId replaces) {
+      const bool works = !given.silent.contains(host.value);
+      led.members.push_back({host, replaces == NodeId{0}, false, works, !works, true, replaces});
+      round.reports[host].stored.push_back(group_id);
+    };
+    for (const NodeId host : group.hosts)
+      add(host, {});
+    if (id == GroupId{1} && given.learner != 0) add(NodeId{given.learner}, group.hosts.back());
+  }
+  for (const std::uint64_t host : given.silent)
+    round.reports.erase(NodeId{host});
+  return round;
+}
+
+placement::Plan plan_for(const Situation& given) {
+  const placement::HostList list = list_of(given);
+  placement::Survey survey;
+  for (const std::uint64_t now : {std::uint64_t{0}, given.ticks})
+    survey.take(list, round_of(given, list, now));
+  return make_plan(
+      list, survey, {.first_groups = {}, .grace_ticks = kGraceTicks, .steady_ticks = kSteadyTicks});
+}
+
+/// "KIND GROUP FROM>TO;" for each order.
+std::string text_of(const placement::Plan& plan) {
+  constexpr std::array kinds = {"found", "move", "remove", "lead"};
+  std::string text;
+  for (const auto& [host, orders] : plan.orders) {
+    for (const placement::Order& each : orders) {
+      text += kinds.at(static_cast<std::size_t>(each.kind));
+      text += " " + std::to_string(each.group.value) + " " + std::to_string(each.from.value) + ">" +
+              std::to_string(each.to.value) + ";";
+    }
+  }
+  return text;
+}
+
+}  // namespace
+
+TEST_CASE("The placement orders what each situation needs", "[placement]") {
+  const std::vector<Case> cases = {
+      {"an even cluster", {}, ""},
+      {"a host within its grace", {.silent = {3}, .ticks = kGraceTicks - 1}, "", "is unreachable"},
+      {"a host after its grace", {.silent = {3}}, "move 1 3>4;"},
+      {"a pause", {.silent = {3}, .is_paused = true}, "", "paused"},
+      {"no spare host", {.hosts = 3, .silent = {3}}, "", "add a host"},
+      {"a spare host that is full", {.silent = {3}, .full = {4}}, "", "is full"},
+      {"a spare host that is retired", {.silent = {3}, .retired = {4}}, "", "add a host"},
+      {"many missing hosts",
+       {.hosts = 6, .voters = {{1, 2, 3}, {1, 2, 4}}, .silent = {3, 4}},
+       "",
+       "2 of 6 hosts are missing"},
+      {"two groups to heal, with one move at a time",
+       {.voters = {{1, 2, 3}, {2, 1, 3}}, .silent = {3}},
+       "move 1 3>4;"},
+      {"a retired host", {.retired = {2}, .ticks = 1}, "move 1 2>4;"},
+      {"too few voters", {.hosts = 3, .voters = {{1, 2}}}, "move 1 0>3;"},
+      {"a retired voter too many", {.voters = {{1, 2, 3, 4}}, .retired = {4}}, "remove 1 4>0;"},
+      {"a move that was interrupted", {.learner = 4}, "move 1 3>4;"},
+      {"a move whose target has just failed",
+       {.learner = 4, .silent = {4}, .ticks = kSteadyTicks},
+       "move 1 3>4;"},
+      {"a move whose target stays away",
+       {.learner = 4, .silent = {4}, .ticks = 3 * kSteadyTicks},
+       "remove 1 4>0;"},
+      {"a move whose target is retired", {.learner = 4, .retired = {4}}, "remove 1 4>0;"},
+      {"a replacement in the free zone",
+       {.hosts = 5, .silent = {3}, .zones = "abcac"},
+       "move 1 3>5;"},
+      {"an empty host that is not steady yet",
+       {.voters = {{1, 2, 3}, {2, 1, 3}}, .ticks = kSteadyTicks - 1},
+       "",
+       "reporting for a while"},
+      {"two leaders on one host", {.hosts = 3, .voters = {{1, 2, 3}, {1, 2, 3}}}, "lead 1 1>2;"},
+  };
+  for (const Case& each : cases) {
+    INFO(each.name);
+    const placement::Plan plan = plan_for(each.situation);
+    CHECK(text_of(plan) == each.orders);
+    CHECK_THAT(Catch::Detail::stringify(plan.overview.waiting), Catch::Contains(each.waiting));
+  }
+}
+
+TEST_CASE("The placement evens out replicas, and separates those of one zone", "[placement]") {
+  const Situation situation = GENERATE(Situation{.voters = {{1, 2, 3}, {2, 1, 3}}},  //
+                                       Situation{.zones = "aabc"});
+
+  const std::vector<placement::Order> moves = plan_for(situation).overview.moves;
+
+  REQUIRE(moves.size() == 1);
+  CHECK(moves.front().to == NodeId{4});
+  CHECK((situation.zones.empty() || moves.front().from != NodeId{3}));
+}
+
+}  // namespace raftkit::test::placement_plan
