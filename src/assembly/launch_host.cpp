@@ -162,7 +162,8 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
               host_options_.balance_leaders && !host_options_.rank};
     if (setup_.balances_leaders) host_options_.balance_leaders = false;
     if (!options_.transport) setup_.contacts = assembly::hosts_to_join(options_.member, peers());
-    if (!is_new_ || !setup_.contacts.empty() || !setup_.founding_hosts.empty()) return {};
+    if (!is_new_ || !setup_.contacts.empty() || !setup_.founding_hosts.empty())
+      return assembly::remember_contacts(disk_, options_.member, is_new_, setup_.contacts);
     return Error(Errc::peer_unreachable,
                  options_.transport ? "a host with a transport of its own needs running hosts in "
                                       "PlacementOptions::founders to join"

@@ -2,6 +2,7 @@
 
 #include "assembly/data_directory.hpp"
 #include "assembly/first_start.hpp"
+#include "base/records.hpp"
 #include "placement/cluster_backup.hpp"
 
 namespace raftkit {
@@ -84,6 +85,25 @@ Result<void> take_cluster_backup(storage::Disk& disk, HostLaunchOptions& options
   if (!manifest) return in_context("--initial-backup " + member.initial_backup, manifest.error());
   const std::string text = manifest->text();
   return storage::write_file_atomically(disk, copy, std::as_bytes(std::span(text)));
+}
+
+Result<void> remember_contacts(storage::Disk& disk,
+                               const config::MemberOptions& member,
+                               bool is_first_start,
+                               std::vector<PeerAddress>& contacts) {
+  constexpr std::size_t most_bytes = std::size_t{64} << 10;
+  const std::string path = member.data_dir + "/member/contact";
+  if (is_first_start) {
+    if (contacts.empty()) return disk.exists(path) ? disk.remove_file(path) : Result<void>();
+    const Bytes record = base::encode_record(
+        Member{.id = contacts.front().node, .peer_urls = contacts.front().peer_urls});
+    return storage::write_file_atomically(disk, path, std::as_bytes(std::span(record.view())));
+  }
+  // A host that is listed needs no contact, so a file that cannot be read is no error.
+  const auto saved = storage::read_file(disk, path, most_bytes);
+  const auto contact = base::decode_record<Member>(Bytes::copy_of(saved ? *saved : ""));
+  if (contacts.empty() && saved && contact) contacts.push_back({contact->id, contact->peer_urls});
+  return {};
 }
 
 std::string token_suffix(storage::Disk& disk, const config::MemberOptions& member) {

@@ -18,4 +18,12 @@ namespace raftkit::assembly {
 [[nodiscard]] Result<std::map<GroupId, SeedFactory>> seeds_of_cluster(
     storage::Disk& disk, const config::MemberOptions& member);
 
+/// Saves `contacts` at a host's first start, and supplies them at a later one if `contacts` is
+/// empty. The cluster does not look for a host that it has not listed yet, so that host must find
+/// the cluster also when nobody has answered at --initial-join.
+[[nodiscard]] Result<void> remember_contacts(storage::Disk& disk,
+                                             const config::MemberOptions& member,
+                                             bool is_first_start,
+                                             std::vector<PeerAddress>& contacts);
+
 }  // namespace raftkit::assembly

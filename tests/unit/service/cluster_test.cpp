@@ -88,6 +88,22 @@ TEST_CASE(
   count_to(second, 4);
 }
 
+TEST_CASE("A host that is not listed yet still joins if it restarts before the others") {
+  Cluster cluster(2);
+  cluster.add(0);
+  count_to(cluster.add(1), 1);
+  cluster.stop(1);  // The list has no quorum now.
+  cluster.add(2);
+  cluster.stop(2);
+  cluster.stop(0);
+
+  Service& newcomer = cluster.add(2);
+  cluster.add(0);
+  cluster.add(1);
+
+  count_to(newcomer, 2);
+}
+
 TEST_CASE("A retired host is not empty while it has a group that the cluster does not place") {
   Cluster cluster(1);
   cluster.placement.replicas = 1;
