@@ -100,6 +100,9 @@ if(TARGET word-count)
   raftkit_test(cluster/sharded_word_count TIMEOUT 300
     COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/examples/rocksdb/demo.py $<TARGET_FILE:sharded-word-count> --port ${port}
             --heartbeat-interval=50 --election-timeout=500)
+  raftkit_test(cluster/placed_faults TIMEOUT 900
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/placed_faults.py --program $<TARGET_FILE:sharded-word-count>
+            --directory ${CMAKE_CURRENT_BINARY_DIR}/placed_faults.data)
 endif()
 if(TARGET grpc_member)
   scenario(grpc_members 120 NEEDS grpc_member)

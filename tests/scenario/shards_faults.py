@@ -291,13 +291,34 @@ def run(cluster, options):
     cluster.wait_until("the removed host is empty", lambda hosts: hosts[0]["stored"] == 0 and demo.is_balanced(hosts[1:]))
 
 
-def run_in_namespaces():
-    """All mounts, devices and processes end with the namespaces."""
+def run_in_namespaces(directory):
+    """Runs this program again with --inside. All mounts, devices and processes end with the namespaces."""
     if subprocess.run([*NAMESPACES, "true"], stderr=subprocess.DEVNULL, check=False).returncode != 0:
         print("SKIPPED: the test cannot create namespaces; run it as root")
         return NOT_INSTALLED
-    return subprocess.run(["setpriv", "--pdeathsig=KILL", *NAMESPACES, sys.executable, *sys.argv, "--inside"],
-                          check=False).returncode
+    shutil.rmtree(directory, ignore_errors=True)
+    directory.mkdir(parents=True)
+    status = subprocess.run(["setpriv", "--pdeathsig=KILL", *NAMESPACES, sys.executable, *sys.argv, "--inside"],
+                            check=False).returncode
+    if status in (0, NOT_INSTALLED):
+        shutil.rmtree(directory)
+    return status
+
+
+def judge(cluster, scenario):
+    """Returns the exit status."""
+    try:
+        scenario()
+    except Unavailable as reason:
+        print(f"SKIPPED: {reason}")
+        return NOT_INSTALLED
+    except (demo.Failed, RuntimeError, subprocess.SubprocessError) as reason:
+        print(f"FAILED: {reason}")
+        cluster.show_logs()
+        return 1
+    finally:
+        cluster.close()
+    return 0
 
 
 def main():
@@ -313,27 +334,11 @@ def main():
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     options, flags = parser.parse_known_args()
     if not options.inside:
-        shutil.rmtree(options.directory, ignore_errors=True)
-        options.directory.mkdir(parents=True)
-        status = run_in_namespaces()
-        if status in (0, NOT_INSTALLED):
-            shutil.rmtree(options.directory)
-        return status
+        return run_in_namespaces(options.directory)
     print(f"seed {options.seed}", flush=True)
     cluster = Machines(options.program, options.directory.resolve(), 7100,
                        [f"--groups={options.groups}", f"--max-log-mib={1 + options.groups // 500}", *FLAGS, *flags])
-    try:
-        run(cluster, options)
-    except Unavailable as reason:
-        print(f"SKIPPED: {reason}")
-        return NOT_INSTALLED
-    except (demo.Failed, RuntimeError, subprocess.SubprocessError) as reason:
-        print(f"FAILED: {reason}")
-        cluster.show_logs()
-        return 1
-    finally:
-        cluster.close()
-    return 0
+    return judge(cluster, lambda: run(cluster, options))
 
 
 if __name__ == "__main__":
