@@ -42,7 +42,7 @@ Reply Operation::run() {
 /// The tool has kVerbs too, and must not link these functions.
 Operation::Function Operation::function_of(const Verb& verb) {
   using Row = std::pair<std::string_view, Function>;
-  static constexpr auto kFunctions = std::to_array<Row>({
+  static constexpr auto functions = std::to_array<Row>({
       {"status", &Operation::show_status},
       {"wait", &Operation::wait},
       {"groups", &Operation::list_groups},
@@ -72,9 +72,9 @@ Operation::Function Operation::function_of(const Verb& verb) {
       {"resume", &Operation::resume},
       {"add-group", &Operation::add_group},
   });
-  static_assert(std::ranges::equal(kFunctions, kVerbs, {}, &Row::first, &Verb::name),
+  static_assert(std::ranges::equal(functions, kVerbs, {}, &Row::first, &Verb::name),
                 "each verb needs a function");
-  return std::ranges::find(kFunctions, verb.name, &Row::first)->second;
+  return std::ranges::find(functions, verb.name, &Row::first)->second;
 }
 
 Operation::Outcome Operation::dispatch() {
