@@ -20,7 +20,8 @@ namespace raftkit::assembly {
 
 /// Saves `contacts` at a host's first start, and supplies them at a later one if `contacts` is
 /// empty. The cluster does not look for a host that it has not listed yet, so that host must find
-/// the cluster also when nobody has answered at --initial-join.
+/// the cluster even if the host at --initial-join was down during the start. Errors: those of the
+/// disk, at a first start.
 [[nodiscard]] Result<void> remember_contacts(storage::Disk& disk,
                                              const config::MemberOptions& member,
                                              bool is_first_start,
