@@ -100,6 +100,11 @@ void Planner::replace(Group& group, NodeId from) {
   // A group that fails everywhere must not keep the others from healing.
   if (to == NodeId{0}) to = target_for(group, from, avoided_);
   if (to != NodeId{0}) return begin_move(group, from, to);
+  const auto has_old_replica = [&](NodeId host) {
+    return group.seen->stored_on.contains(host) && std::ranges::count(group.voters, host) == 0;
+  };
+  if (std::ranges::any_of(targets_, has_old_replica))
+    return wait(group.id, "an old replica has yet to be erased");
   if (group.id != kHostListGroup || from != NodeId{0})
     wait(group.id, "no host can take a replica; add a host");
 }

@@ -31,6 +31,7 @@ struct Situation {
   std::set<std::uint64_t> silent = {};
   std::set<std::uint64_t> retired = {};
   std::set<std::uint64_t> full = {};
+  std::uint64_t stale = 0;  ///< still stores a removed replica of group 1
   std::string zones = {};             ///< a letter for each host
   std::uint64_t ticks = kGraceTicks;  ///< for which all this has lasted
   bool is_paused = false;
@@ -78,6 +79,7 @@ placement::Survey::Round round_of(const Situation& given,
       add(host, {});
     if (id == GroupId{1} && given.learner != 0) add(NodeId{given.learner}, group.hosts.back());
   }
+  if (given.stale != 0) round.reports[NodeId{given.stale}].stored.emplace_back(1);
   for (const std::uint64_t host : given.silent)
     round.reports.erase(NodeId{host});
   return round;
@@ -117,6 +119,7 @@ TEST_CASE("The placement orders what each situation needs", "[placement]") {
       {"no spare host", {.hosts = 3, .silent = {3}}, "", "add a host"},
       {"a spare host that is full", {.silent = {3}, .full = {4}}, "", "is full"},
       {"a spare host that is retired", {.silent = {3}, .retired = {4}}, "", "add a host"},
+      {"a spare host with an old replica", {.silent = {3}, .stale = 4}, "", "yet to be erased"},
       {"many missing hosts",
        {.hosts = 6, .voters = {{1, 2, 3}, {1, 2, 4}}, .silent = {3, 4}},
        "",
