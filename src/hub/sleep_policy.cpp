@@ -29,7 +29,13 @@ void SleepPolicy::doubt() {
 }
 
 void SleepPolicy::review() {
-  if (state_ == State::asleep && (!may_stay_asleep() || driver().repairs().wants_state())) doubt();
+  if (state_ != State::asleep) return;
+  // A follower has reported a full disk, and has fallen asleep. Unless it wakes when the disk has
+  // room, its leader would count it as failing until the group's next command.
+  const auto& reports = driver().reports();
+  const bool has_recovered =
+      reports.owes_leader_a_report() && reports.health_of(replica_.member()).works();
+  if (has_recovered || !may_stay_asleep() || driver().repairs().wants_state()) doubt();
 }
 
 void SleepPolicy::catch_up() {
