@@ -30,8 +30,8 @@ set(RAFTKIT_LANE_asan ${sanitized} "unit/(core|driver|storage)"
 # remain: simulation_brief, which may use LevelDB, and simulated_witness, which runs two seeds at once.
 set(RAFTKIT_LANE_sequential
   "unit/(core|driver|hub|simulator|.*_example)" "conformance/.*"
-  "property/(cores.*|plans.*|placement.*|hooks|pinned_plans|quiet_hour|.*_model|simulation|simulation_files)"
-  "property/simulated_(hosts|moves|restores|.*_brief)")
+  "property/(cores.*|plans.*|hooks|pinned_plans|quiet_hour|.*_model|simulation|simulation_files)"
+  "property/simulated_(hosts|moves|placement|restores|.*_brief)")
 
 # is_listed(<variable> <name> <pattern>...)
 function(is_listed variable name)

@@ -3,7 +3,7 @@ if(raftkit_has_leveldb)
   set(stores raftkit::storage)
 endif()
 # This target also has the layers that only it uses, and the one above it.
-set(placement agent cluster_backup coordinator host_list local_calls placement plan plan_moves router site spread state_streams survey)
+set(placement cluster_backup)
 set(control cluster_view control explain listener local_socket local_socket_posix operation operation_group operation_host
             operation_member operations own_metrics protocol show status_page status_port table target)
 set(service replica running_service service service_calls service_cluster)

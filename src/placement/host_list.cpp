@@ -42,30 +42,28 @@ std::string HostList::name_of(NodeId host) const {
 void HostListMachine::apply(std::span<const Command> commands,
                             EntryId /*last*/,
                             std::span<Bytes> /*results*/) {
-  if (commands.empty()) return;
-  HostList next = *list_;
   for (const Command& command : commands) {
-    if (const auto change = base::decode_record<ListChange>(command.payload)) next.apply(*change);
-    next.version = command.id;
+    if (const auto change = base::decode_record<ListChange>(command.payload)) list_.apply(*change);
+    list_.version = command.id;
   }
-  list_ = std::make_shared<const HostList>(std::move(next));
 }
 
 Result<std::unique_ptr<SnapshotSource>> HostListMachine::capture(const SnapshotMeta& meta) {
-  return make_snapshot_source(meta, base::encode_record(*list_));
+  return make_snapshot_source(meta, base::encode_record(list_));
 }
 
 Result<std::unique_ptr<SnapshotSink>> HostListMachine::restore(const SnapshotMeta& /*meta*/) {
   return make_snapshot_sink([this](const std::string& content) -> Result<void> {
     auto list = base::decode_record<HostList>(Bytes::copy_of(content));
     if (!list) return Error(Errc::damaged, "the list of hosts is malformed");
-    list_ = std::make_shared<const HostList>(*std::move(list));
+    list_ = *std::move(list);
     return {};
   });
 }
 
-Result<Bytes> HostListMachine::answer_query(const Bytes& /*query*/) const {
-  return base::encode_record(*list_);
+Result<Bytes> HostListMachine::answer_query(const Bytes& query) const {
+  const auto known = base::decode_record<EntryId>(query);
+  return !query.empty() && known && list_.version <= *known ? Bytes() : base::encode_record(list_);
 }
 
 }  // namespace raftkit::placement

@@ -88,20 +88,18 @@ using HostListPtr = std::shared_ptr<const HostList>;
 /// of the application.
 inline constexpr std::uint32_t kHostListLevel = 4'000'000'000;
 
-/// The state machine of kHostListGroup. Threads: as StateMachine; list() inside a read.
+/// The state machine of kHostListGroup. Threads: as StateMachine.
 class HostListMachine final : public StateMachine {
  public:
   void apply(std::span<const Command> commands, EntryId last, std::span<Bytes> results) override;
   [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override;
   [[nodiscard]] Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta) override;
   [[nodiscard]] CommandVersions command_versions() const override { return {kHostListLevel}; }
-  /// Returns the encoded list.
+  /// Returns the encoded list, or nothing if it is not newer than the version in `query`.
   [[nodiscard]] Result<Bytes> answer_query(const Bytes& query) const override;
 
-  [[nodiscard]] const HostListPtr& list() const { return list_; }
-
  private:
-  HostListPtr list_ = std::make_shared<const HostList>();
+  HostList list_;
 };
 
 }  // namespace raftkit::placement

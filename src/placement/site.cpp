@@ -30,25 +30,20 @@ Rules Site::make_rules() const {
   return made;
 }
 
-void Site::adopt(HostListPtr list) {
-  if (list->version <= list_->version || engine.is_finished()) return;
-  list_ = std::move(list);
-  connect();
-}
-
 void Site::adopt(const Result<Bytes>& encoded) {
-  if (auto list = base::decode_record<HostList>(encoded))
-    adopt(std::make_shared<const HostList>(*std::move(list)));
+  auto list = base::decode_record<HostList>(encoded);
+  if (!list || list->version <= list_->version || engine.is_finished()) return;
+  list_ = std::make_shared<const HostList>(*std::move(list));
+  connect();
 }
 
 void Site::read_list(Freshness freshness, const std::function<void(bool)>& done) {
   const auto group = running(kHostListGroup);
   if (group == nullptr) return done(false);
-  const auto found = std::make_shared<HostListPtr>();
+  const auto found = std::make_shared<Result<Bytes>>(Bytes());
   const auto read = std::make_shared<runtime::StateRead>(
-      [found, &machine = group->state_machine()](const ReadPosition&) {
-        *found = dynamic_cast<const HostListMachine&>(machine).list();
-      },
+      [found, known = base::encode_record(list_->version), &machine = group->state_machine()](
+          const ReadPosition&) { *found = machine.answer_query(known); },
       [this, host = manager.shared_from_this(), found, done](error_code failed) {
         host->in_strand([this, found, done, failed] {
           if (!failed) adopt(*found);

@@ -25,8 +25,7 @@ class Site {
 
   [[nodiscard]] const HostList& list() const { return *list_; }
   [[nodiscard]] const HostListPtr& shared_list() const { return list_; }
-  /// Takes `list` if it is newer, and connects to its hosts.
-  void adopt(HostListPtr list);
+  /// Takes the list if it is newer, and connects to its hosts.
   void adopt(const Result<Bytes>& encoded);
   /// Adopts the list of this host's replica. `done` learns whether there was one.
   enum class Freshness : std::uint8_t { local, linearizable };

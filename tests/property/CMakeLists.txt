@@ -53,13 +53,19 @@ raftkit_test(property/simulated_sole_image COMMAND $<TARGET_FILE:raftkit-sim> --
 # Hosts that own their replicas, and moves between them.
 raftkit_test(property/simulated_moves COMMAND $<TARGET_FILE:raftkit-sim> --owned --first {seed} --seeds ${simulation_seeds} --jobs 2)
 
+# Clusters that place their groups themselves.
+raftkit_test(property/simulated_placement COMMAND $<TARGET_FILE:raftkit-sim> --placed --first {seed} --seeds 60 --jobs 2)
+
+# A follower falls asleep with a full disk, which then has room again.
+raftkit_test(property/simulated_room_in_sleep COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 380)
+
 # Two sites and a witness.
 raftkit_test(property/simulated_witness COMMAND $<TARGET_FILE:raftkit-sim> --witness --first {seed} --seeds 100 --jobs 2)
 
 # Single clusters with a backup, and a second cluster that starts from it.
 raftkit_test(property/simulated_restores COMMAND $<TARGET_FILE:raftkit-sim> --first {seed} --seeds 60 --seconds 30 --restore --jobs 2)
 
-# A few seeds of each simulation for every submission, 7,200 in all for the release check, and many for the part `seeds`. Those come
+# A few seeds of each simulation for every submission, 7,700 in all for the release check, and many for the part `seeds`. Those come
 # in portions, so that a failure names a short run.
 function(simulation_lanes name few fresh portions)
   set(command $<TARGET_FILE:raftkit-sim> ${ARGN})
@@ -75,6 +81,7 @@ endfunction()
 simulation_lanes(simulation 10 600 1)
 simulation_lanes(simulated_hosts 15 1000 3 --groups)
 simulation_lanes(simulated_moves 15 400 1 --owned)
+simulation_lanes(simulated_placement 5 500 1 --placed)
 simulation_lanes(simulated_witness 30 1000 3 --witness)
 simulation_lanes(simulated_moves_with_witness 15 400 1 --owned --witness)
 simulation_lanes(simulated_damage 10 400 1 --damage)
@@ -104,7 +111,7 @@ raftkit_test(property/simulation_files
 
 raftkit_busy_tests(property/cores property/plans property/simulation property/quiet_hour property/pinned_plans
                    property/simulation_files property/simulated_restores property/simulated_hosts property/hooks
-                   property/simulated_moves property/simulated_witness)
+                   property/simulated_moves property/simulated_placement property/simulated_witness)
 
 # Simulators with a core that is wrong on purpose: they show that a run like the one above fails when raftkit is broken.
 # A sanitizer would find nothing else there.
@@ -144,13 +151,3 @@ wrong_simulator(unconfirmed_reads M21-read-without-a-quorum "linearizable reads"
 wrong_simulator(early_acknowledgement M11-acknowledged-before-durable "persist before send")
 raftkit_test(property/simulation_shrinks_with_groups
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation_shrinks.sh $<TARGET_FILE:raftkit-sim-wrong-early_acknowledgement>)
-
-# Clusters of hosts that place their groups themselves.
-add_executable(placement-sim placement/main.cpp placement/world.cpp)
-target_include_directories(placement-sim PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
-target_link_libraries(placement-sim PRIVATE raftkit::raftkit raftkit::testing raftkit::wire raftkit_warnings)
-raftkit_test_code(placement-sim)
-raftkit_test(property/placement COMMAND $<TARGET_FILE:placement-sim> {seed} 60)
-raftkit_test(property/placement_fresh TIMEOUT 1800 COMMAND $<TARGET_FILE:placement-sim> {seed} 1000)
-raftkit_test(property/placement_many COMMAND $<TARGET_FILE:placement-sim> {seed} 2000)
-raftkit_test(property/placement_large COMMAND $<TARGET_FILE:placement-sim> {seed} large)

@@ -115,6 +115,7 @@
 
 #include "base/random.hpp"
 #include "testing/history/history_page.hpp"
+#include "testing/simulation/fault_kinds.hpp"
 
 using namespace raftkit;  // NOLINT(google-build-using-namespace): domain words of the program
 
@@ -123,9 +124,10 @@ namespace {
 constexpr const char* kUsage =
     R"(usage: raftkit-sim --seed S [--nodes N] [--seconds T] [--rate R] [--verbose]
                    [--until-event E] [--history FILE] [--html FILE]
-                   [--restore] [--groups] [--owned] [--witness] [--damage] [--unequal]
+                   [--restore] [--groups] [--owned] [--witness] [--damage] [--unequal] [--placed]
        raftkit-sim --seeds N [--first S | --fresh] [--jobs J] [--nodes N] [--seconds T]
                    [--rate R] [--restore] [--groups] [--owned] [--witness] [--damage] [--unequal]
+                   [--placed]
        raftkit-sim --plan FILE-OR-DIRECTORY [--verbose] [--until-event E] [--history FILE] [--html FILE]
        raftkit-sim --seed S | --plan FILE --shrink FILE
        raftkit-sim --check FILE [--html FILE]
@@ -147,6 +149,7 @@ everything. A run follows from its seed.
                    in a plan, the line `restore` does the same
   --groups         simulates 3 to 5 hosts with 1 to 8 groups, instead of single nodes
   --owned          as --groups, but the hosts own their replicas, and the operator moves them
+  --placed         as --owned, but the cluster places the replicas itself, and clients call any host
   --unequal        gives the machines different options and distances; at the end, disks return to
                    older images, are wiped or are cloned
   --damage         damages the states and snapshots of replicas, and requires their repair
@@ -181,12 +184,8 @@ struct Arguments {
   std::optional<std::uint64_t> until_event;
   bool verbose = false;
   bool marks = false;
-  bool restore = false;
   bool groups = false;
-  bool witness = false;
-  bool damage = false;
-  bool owned = false;
-  bool unequal = false;
+  testing::SimulationOptions layout;  // with only the options of kSimLayouts
   std::string history;
   std::string check;
   std::string html;
@@ -194,7 +193,9 @@ struct Arguments {
   std::string shrink;
 
   [[nodiscard]] std::uint64_t duration() const {
-    return seconds.value_or(groups || owned || witness || damage || unequal ? 20 : 60);
+    const bool is_short =
+        groups || layout.owned || layout.witness || layout.damage || layout.unequal;
+    return seconds.value_or(is_short && !layout.placed ? 20 : 60);
   }
 };
 
@@ -240,6 +241,7 @@ void refuse_what_would_be_ignored(const std::vector<std::string>& given) {
       {"--groups", {"--plan", "--check"}},
       {"--owned", {"--plan", "--check"}},
       {"--unequal", {"--plan", "--check"}},
+      {"--placed", {"--plan", "--check", "--witness", "--damage", "--unequal", "--restore"}},
       {"--witness", {"--plan", "--check"}},
       {"--damage", {"--plan", "--check", "--restore"}},
       {"--first", {"--fresh"}}};
@@ -261,7 +263,8 @@ void validate(const Arguments& arguments) {
   if (arguments.nodes > 9) refuse("--nodes must be from 1 to 9");
   if (arguments.rate && (*arguments.rate < 1 || *arguments.rate > 1'000'000))
     refuse("--rate must be from 1 to 1000000");
-  if (arguments.witness && arguments.nodes > 0 && (arguments.nodes < 3 || arguments.nodes % 2 == 0))
+  if (arguments.layout.witness && arguments.nodes > 0 &&
+      (arguments.nodes < 3 || arguments.nodes % 2 == 0))
     refuse("with --witness, --nodes must be 3, 5, 7 or 9");
   if (arguments.jobs == 0) refuse("--jobs must be at least 1");
 }
@@ -276,6 +279,9 @@ Arguments parse(const std::vector<std::string>& words) {
       return words[++i];
     };
     const auto value = [&] { return to_number(option, text("a number")); };
+    const auto* layout = std::ranges::find_if(testing::kSimLayouts, [&](const auto& each) {
+      return option == "--" + std::string(each.word);
+    });
     if (option == "--help" || option == "-h") {
       std::cout << kUsage;
       std::exit(0);  // NOLINT(concurrency-mt-unsafe): before any thread
@@ -283,18 +289,10 @@ Arguments parse(const std::vector<std::string>& words) {
       arguments.verbose = true;
     } else if (option == "--marks") {
       arguments.marks = true;
-    } else if (option == "--restore") {
-      arguments.restore = true;
     } else if (option == "--groups") {
       arguments.groups = true;
-    } else if (option == "--unequal") {
-      arguments.unequal = true;
-    } else if (option == "--owned") {
-      arguments.owned = true;
-    } else if (option == "--witness") {
-      arguments.witness = true;
-    } else if (option == "--damage") {
-      arguments.damage = true;
+    } else if (layout != testing::kSimLayouts.end()) {
+      arguments.layout.*layout->option = true;
     } else if (option == "--seed") {
       arguments.seed = value();
     } else if (option == "--seeds") {
@@ -333,22 +331,18 @@ Arguments parse(const std::vector<std::string>& words) {
 
 testing::SimulationOptions options_for(const Arguments& arguments, std::uint64_t seed) {
   constexpr std::size_t kSizes[] = {3, 5, 3, 5, 4};
-  testing::SimulationOptions options;
+  testing::SimulationOptions options = arguments.layout;
   options.seed = seed;
   options.nodes = arguments.nodes > 0 ? arguments.nodes : kSizes[seed % std::size(kSizes)];
   options.duration = std::chrono::seconds(arguments.duration());
-  options.witness = arguments.witness;
-  options.damage = arguments.damage;
-  options.owned = arguments.owned;
-  options.unequal = arguments.unequal;
+  options.owned = options.owned || options.placed;
   if (options.witness && options.nodes == 4) options.nodes = 3;
   base::Random random(seed ^ 0x960);
-  if (arguments.groups || arguments.owned || (arguments.witness && random.below(2) == 0))
-    options.groups = 1 + random.below(arguments.witness ? 3 : 8);
+  if (arguments.groups || options.owned || (options.witness && random.below(2) == 0))
+    options.groups = 1 + random.below(options.witness ? 3 : 8);
   options.operations_per_second = arguments.rate;
   // A log that grows keeps those who are cut off from being elected: that hides what else does.
   if (!arguments.rate && testing::cuts_paths_in_turn(seed)) options.operations_per_second = 1;
-  options.back_up_and_restore = arguments.restore;
   options.until_event = arguments.until_event;
   options.trace = arguments.verbose ? &std::cout : nullptr;
   return options;
@@ -381,13 +375,11 @@ std::string command_for(const Arguments& arguments, std::uint64_t seed) {
   std::string command = "raftkit-sim --seed " + std::to_string(seed);
   if (arguments.nodes > 0) command += " --nodes " + std::to_string(arguments.nodes);
   if (arguments.groups) command += " --groups";
-  if (arguments.owned) command += " --owned";
-  if (arguments.unequal) command += " --unequal";
-  if (arguments.witness) command += " --witness";
-  if (arguments.damage) command += " --damage";
+  for (const auto& [word, field, option] : testing::kSimLayouts) {
+    if (arguments.layout.*option) command += " --" + std::string(word);
+  }
   if (arguments.seconds) command += " --seconds " + std::to_string(*arguments.seconds);
   if (arguments.rate) command += " --rate " + std::to_string(*arguments.rate);
-  if (arguments.restore) command += " --restore";
   if (arguments.until_event) command += " --until-event " + std::to_string(*arguments.until_event);
   return command;
 }
@@ -599,7 +591,8 @@ class Summary {
                 << gaps_[gaps_.size() / 2].first << " ms (median), at most " << gaps_.back().first
                 << " ms (seed " << gaps_.back().second << ")\n";
     }
-    if (arguments_.restore) std::cout << restored_ << " clusters restored from a backup\n";
+    if (arguments_.layout.back_up_and_restore)
+      std::cout << restored_ << " clusters restored from a backup\n";
     if (arguments_.marks) marks_.print_table();
     marks_.print_summary();
     std::cout << "traces " << std::hex << traces_ << std::dec << '\n';

@@ -46,6 +46,8 @@ struct SimScenario {
   bool owned = false;
   /// The value of SimulationOptions::unequal, which the line `unequal` sets.
   bool unequal = false;
+  /// The value of SimulationOptions::placed, which the line `placed` sets.
+  bool placed = false;
 
   /// Puts it into `options`, whose other fields stay.
   void apply_to(SimulationOptions& options) const;

@@ -128,9 +128,17 @@ enum class SimFault : std::uint8_t {
   /// A machine is killed, and a sector of its log is damaged or becomes unreadable. It needs
   /// SimulationOptions::damage.
   spoil_log,
+  // The following ones need SimulationOptions::placed.
+  add_host,         ///< a new host joins, into the emptiest zone (even `b`) or into any
+  retire_host,      ///< a host is retired, and then perhaps replaced
+  lose_host,        ///< a host dies for longer than `replace_after`, or with even `b` for good
+  lose_zone,        ///< the same, of all hosts in one zone
+  lose_list,        ///< all replicas of the list of hosts stop
+  add_group,        ///< the operator adds a group
+  pause_placement,  ///< the operator pauses the moves, once in a run
 };
 /// The number of values of SimFault.
-inline constexpr std::size_t kSimFaults = 68;
+inline constexpr std::size_t kSimFaults = 75;
 
 [[nodiscard]] std::string_view to_string(SimFault fault);
 
@@ -320,6 +328,10 @@ struct SimulationOptions {
   /// return to older images, are wiped or are cloned. No two members may then serve different
   /// histories.
   bool unequal = false;
+  /// The hosts have PlacementOptions, so they found and move the groups by themselves, and clients
+  /// call any host. Needs `owned`. Only for the built-in state machine, and without `witness`,
+  /// `damage`, `unequal` or a restore.
+  bool placed = false;
 };
 
 /// A random plan of the faults that fit the options' groups and witness.

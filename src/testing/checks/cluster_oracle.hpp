@@ -87,7 +87,7 @@ class ClusterOracle {
 
   std::map<EntryId, HistoryHash> history_;
   /// What a member has that joins with an empty log.
-  const Chosen nothing_{{}, 0, {}, std::make_shared<const Membership>()};
+  Chosen nothing_{{}, 0, {}, std::make_shared<const Membership>()};
   Chosen earlier_ = nothing_;
   std::vector<Chosen> chosen_;
   std::map<Term, std::pair<NodeId, std::uint64_t>> leaders_;

@@ -3,6 +3,8 @@
 #include <cstring>
 #include <stdexcept>
 
+#include "base/records.hpp"
+
 namespace raftkit::testing {
 
 namespace {
@@ -98,8 +100,9 @@ void ListMachine::async_sync(std::function<void(Result<Index>)> done) {
 
 Result<std::unique_ptr<SnapshotSource>> ListMachine::capture(const SnapshotMeta& meta) {
   if (state_.is_spoiled) return Errc::damaged;
-  const std::size_t size = sizeof state_.lists + (has_digest_ ? sizeof state_.deviation : 0);
-  return make_snapshot_source(meta, Bytes::build(size, [this](std::span<std::byte> bytes) {
+  return make_snapshot_source(meta,
+                              Bytes::build(snapshot_bytes(), [this](std::span<std::byte> bytes) {
+                                std::fill(bytes.begin(), bytes.end(), std::byte{0});
                                 std::memcpy(bytes.data(), state_.lists.data(), sizeof state_.lists);
                                 if (has_digest_) put(&bytes[sizeof state_.lists], state_.deviation);
                               }));
@@ -109,8 +112,7 @@ Result<std::unique_ptr<SnapshotSink>> ListMachine::restore(const SnapshotMeta& m
   return make_snapshot_sink([this, index = meta.last.index](std::string content) -> Result<void> {
     if (restore_faults_ != nullptr && *restore_faults_ > 0)
       throw std::runtime_error(kInjectedFault);
-    if (content.size() != sizeof state_.lists + (has_digest_ ? sizeof state_.deviation : 0))
-      return Errc::corrupt_data;
+    if (content.size() != snapshot_bytes()) return Errc::corrupt_data;
     std::memcpy(state_.lists.data(), content.data(), sizeof state_.lists);
     if (has_digest_)
       std::memcpy(&state_.deviation, &content[sizeof state_.lists], sizeof state_.deviation);
@@ -119,6 +121,11 @@ Result<std::unique_ptr<SnapshotSink>> ListMachine::restore(const SnapshotMeta& m
     if (disk_ != nullptr) disk_->durable = state_;
     return {};
   });
+}
+
+Result<Bytes> ListMachine::answer_query(const Bytes& query) const {
+  const ListValue& list = state_.lists.at(std::to_integer<std::size_t>(query.data()[0]));
+  return base::encode_record(ListAnswer{state_.applied, encode(list)});
 }
 
 }  // namespace raftkit::testing

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "raftkit/state_machine.hpp"
@@ -43,6 +44,9 @@ struct ListCommand {
 [[nodiscard]] Bytes encode(const ListValue& value);
 [[nodiscard]] std::optional<ListValue> decode_list_value(const Bytes& bytes);
 
+/// The applied index, and the encoded list as of that index.
+using ListAnswer = std::pair<Index, Bytes>;
+
 inline constexpr std::size_t kLists = 8;
 /// Not the clients': for proposals whose history nobody keeps.
 inline constexpr std::uint8_t kSpareList = kLists - 1;
@@ -75,6 +79,8 @@ class ListMachine final : public StateMachine {
   void async_sync(std::function<void(Result<Index>)> done) override;
   [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override;
   [[nodiscard]] Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta) override;
+  /// The query is the key of a list, as one byte. The answer is an encoded ListAnswer.
+  [[nodiscard]] Result<Bytes> answer_query(const Bytes& query) const override;
 
   /// From now on, calls report damage when they happen to read it.
   void spoil();
@@ -84,11 +90,17 @@ class ListMachine final : public StateMachine {
   /// While `faults`, which must outlive this, is not 0, a restore throws kInjectedFault.
   void fail_restores_while(const std::uint32_t& faults) { restore_faults_ = &faults; }
   void set_newest_version(std::uint32_t version) { newest_version_ = version; }
+  /// Each snapshot has that many bytes more.
+  void set_padding(std::size_t bytes) { padding_ = bytes; }
   static constexpr const char* kInjectedFault = "an injected fault";
 
   [[nodiscard]] const State& state() const { return state_; }
 
  private:
+  [[nodiscard]] std::size_t snapshot_bytes() const {
+    return sizeof state_.lists + (has_digest_ ? sizeof state_.deviation : 0) + padding_;
+  }
+
   Disk* disk_;
   base::Random random_;
   bool has_digest_;
@@ -96,6 +108,7 @@ class ListMachine final : public StateMachine {
   bool is_failing_ = false;
   const std::uint32_t* restore_faults_ = nullptr;
   std::uint32_t newest_version_ = 0;
+  std::size_t padding_ = 0;
 };
 
 }  // namespace raftkit::testing

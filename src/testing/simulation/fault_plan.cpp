@@ -36,15 +36,15 @@ constexpr std::array<FaultKind, kSimFaults> kFaultKinds = {{
     {"full_disk", Part::disk, true, false},
     {"clock", Part::process, false, true},
     {"transfer", Part::members, false, false},
-    {"join", Part::members, false, false},
-    {"remove", Part::members, false, false},
-    {"demote", Part::members, false, false},
+    {"join", Part::members, false, false, true},
+    {"remove", Part::members, false, false, true},
+    {"demote", Part::members, false, false, true},
     {"ring", Part::path, true, false},
     {"flap", Part::path, true, true},
     {"replay", Part::connection, false, false},
     {"oversize", Part::connection, false, false},
-    {"wipe", Part::identity, false, false},
-    {"duplicate", Part::identity, true, false},
+    {"wipe", Part::identity, false, false, true},
+    {"duplicate", Part::identity, true, false, true},
     {"garble", Part::connection, false, false},
     {"rot", Part::identity, true, false},
     {"lost_write", Part::identity, true, false},
@@ -59,9 +59,9 @@ constexpr std::array<FaultKind, kSimFaults> kFaultKinds = {{
     {"thin_link", Part::path, true, true},
     {"crawling_disk", Part::disk, true, true},
     {"block_group", Part::members, true, true},
-    {"join_while_away", Part::members, true, false},
+    {"join_while_away", Part::members, true, false, true},
     {"stale_log", Part::members, true, false},
-    {"upgrade", Part::replica, true, false},
+    {"upgrade", Part::replica, true, false, true},
     {"end_group", Part::replica, true, false},
     {"stop_group", Part::replica, true, false},
     {"lose_notices", Part::replica, false, false},
@@ -78,10 +78,17 @@ constexpr std::array<FaultKind, kSimFaults> kFaultKinds = {{
     {"spoil_state", Part::state, false, false},
     {"lose_state", Part::state, false, false},
     {"diverge", Part::state, false, false},
-    {"move", Part::placement, false, false},
+    {"move", Part::placement, false, false, true},
     {"late_notice", Part::placement, false, false},
     {"failed_restore", Part::machine, true, false},
     {"spoil_log", Part::state, true, false},
+    {"add_host", Part::cluster, false, false},
+    {"retire_host", Part::cluster, false, false},
+    {"lose_host", Part::cluster, true, false},
+    {"lose_zone", Part::cluster, true, false},
+    {"lose_list", Part::cluster, true, false},
+    {"add_group", Part::cluster, false, false},
+    {"pause_placement", Part::cluster, true, false},
 }};
 
 /// Few kinds at a time, since many at once hide what each of them does; three are sure to happen.
@@ -118,7 +125,9 @@ SimFaultStep draw_step(base::Random& random,
                        milliseconds at,
                        SimFault kind,
                        milliseconds lasts) {
-  const auto groups = static_cast<std::uint32_t>(std::max<std::size_t>(options.groups, 1));
+  // The list of hosts is the last group.
+  const auto groups = static_cast<std::uint32_t>(std::max<std::size_t>(options.groups, 1)) +
+                      (options.placed ? 1 : 0);
   return {at,
           kind,
           random.below(1U << 16),
@@ -248,6 +257,40 @@ void add_moves(SimFaultPlan& plan, const SimulationOptions& options) {
   std::ranges::stable_sort(plan, {}, &SimFaultStep::at);
 }
 
+/// Half of the runs have no other faults, so that the cluster is at rest when these strike, and
+/// must have a cause for each move.
+void add_cluster_events(SimFaultPlan& plan, const SimulationOptions& options) {
+  using F = SimFault;
+  constexpr std::array kinds = {F::add_host,
+                                F::add_host,
+                                F::retire_host,
+                                F::lose_host,
+                                F::lose_zone,
+                                F::lose_list,
+                                F::add_group,
+                                F::pause_placement,
+                                F::kill};
+  base::Random random(options.seed ^ 0x91ace);
+  const auto add = [&](milliseconds at, F kind, std::uint32_t most_lasts) {
+    if (at < options.duration)
+      plan.push_back(draw_step(random, options, at, kind, milliseconds(random.below(most_lasts))));
+  };
+  if (random.below(2) == 0) plan.clear();
+  for (milliseconds at(random.below(20'000)); at < options.duration;
+       at += milliseconds(random.below(20'000))) {
+    const F kind = any_of(random, kinds);
+    add(at, kind, kind == F::kill ? 3'000 : 20'000);
+    if (kind == F::pause_placement) add(at + seconds(3), F::add_host, 1);
+    if (kind == F::add_host && random.below(4) == 0) add(at, F::failed_restore, 30'000);
+    if (random.below(2) == 0) add(at + milliseconds(random.below(3'000)), F::check_progress, 1);
+    // These strike while the replicas move.
+    for (const F each : {F::kill_amid, F::kill, F::kill_leader, F::late_notice}) {
+      if (random.below(4) == 0) add(at + milliseconds(random.below(10'000)), each, 3'000);
+    }
+  }
+  std::ranges::stable_sort(plan, {}, &SimFaultStep::at);
+}
+
 /// A machine cannot restore while members join, and a hung leader has a cut link, too.
 void add_double_faults(SimFaultPlan& plan, const SimulationOptions& options) {
   using F = SimFault;
@@ -317,7 +360,8 @@ SimFaultPlan make_fault_plan(const SimulationOptions& options) {
   if (options.previous_release) add_upgrade(plan, options);
   if (options.damage) add_damage(plan, options);
   if (options.unequal) add_double_faults(plan, options);
-  if (options.owned) add_moves(plan, options);
+  if (options.owned && !options.placed) add_moves(plan, options);
+  if (options.placed) add_cluster_events(plan, options);
   return plan;
 }
 

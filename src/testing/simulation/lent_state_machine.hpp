@@ -43,6 +43,12 @@ class LentStateMachine final : public StateMachine {
   Result<std::unique_ptr<DigestSource>> capture_digest(const SnapshotMeta& meta) override {
     return inner_.capture_digest(meta);
   }
+  [[nodiscard]] Result<Bytes> answer_query(const Bytes& query) const override {
+    return inner_.answer_query(query);
+  }
+  [[nodiscard]] std::shared_ptr<ClusterClock> clock_of_sessions() const override {
+    return inner_.clock_of_sessions();
+  }
   [[nodiscard]] bool survives_full_disk() const override { return inner_.survives_full_disk(); }
   void require_room_to_apply() override { inner_.require_room_to_apply(); }
 

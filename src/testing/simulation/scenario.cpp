@@ -8,6 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "testing/simulation/fault_kinds.hpp"
+
 namespace raftkit::testing {
 
 namespace {
@@ -68,16 +70,9 @@ class Reader {
       return expect(found->front(), scenario_.expected_faults);
     if (const auto found = match(line, "expect term #"))
       return expect(found->front(), scenario_.least_term);
-    if (line == "unequal") {
-      scenario_.unequal = true;
-      return {};
-    }
-    if (line == "damage" || line == "owned") {
-      (line == "damage" ? scenario_.damage : scenario_.owned) = true;
-      return {};
-    }
-    if (line == "restore" || line == "witness") {
-      (line == "restore" ? scenario_.back_up_and_restore : scenario_.witness) = true;
+    for (const auto& [word, field, option] : kSimLayouts) {
+      if (line != word) continue;
+      scenario_.*field = true;
       return {};
     }
     return refuse("'" + line +
@@ -205,14 +200,13 @@ void SimScenario::apply_to(SimulationOptions& options) const {
   options.seed = seed;
   options.nodes = nodes;
   options.groups = groups;
-  options.witness = witness;
-  options.damage = damage;
-  options.owned = owned;
-  options.unequal = unequal;
+  const bool restores = options.back_up_and_restore;
+  for (const auto& [word, field, option] : kSimLayouts)
+    options.*option = this->*field;
   options.duration = duration;
   options.faults = faults;
   options.operations_per_second = operations_per_second;
-  if (back_up_and_restore) options.back_up_and_restore = true;
+  if (restores) options.back_up_and_restore = true;
 }
 
 std::optional<std::string> SimScenario::unmet(const SimulationReport& report) const {
@@ -231,11 +225,9 @@ std::ostream& operator<<(std::ostream& out, const SimScenario& scenario) {
   if (scenario.operations_per_second)
     out << "rate " << *scenario.operations_per_second << " per second\n";
   if (scenario.groups > 0) out << "groups " << scenario.groups << '\n';
-  if (scenario.witness) out << "witness\n";
-  if (scenario.damage) out << "damage\n";
-  if (scenario.owned) out << "owned\n";
-  if (scenario.unequal) out << "unequal\n";
-  if (scenario.back_up_and_restore) out << "restore\n";
+  for (const auto& [word, field, option] : kSimLayouts) {
+    if (scenario.*field) out << word << '\n';
+  }
   if (scenario.expected_faults) out << "expect " << *scenario.expected_faults << " faults\n";
   if (scenario.least_term) out << "expect term " << *scenario.least_term << '\n';
   for (const SimFaultStep& step : scenario.faults)

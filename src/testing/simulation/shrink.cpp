@@ -5,6 +5,7 @@
 #include "raftkit/testing/scenario.hpp"
 
 #include "testing/ddmin.hpp"
+#include "testing/simulation/fault_kinds.hpp"
 
 namespace raftkit::testing {
 
@@ -28,13 +29,10 @@ class Shrinker {
     best_.seed = options.seed;
     best_.nodes = options.nodes;
     best_.groups = options.groups;
-    best_.witness = options.witness;
-    best_.damage = options.damage;
-    best_.owned = options.owned;
-    best_.unequal = options.unequal;
+    for (const auto& [word, field, option] : kSimLayouts)
+      best_.*field = options.*option;
     best_.duration = options.duration;
     best_.operations_per_second = options.operations_per_second;
-    best_.back_up_and_restore = options.back_up_and_restore;
     best_.faults = options.faults ? *options.faults : make_fault_plan(options);
   }
 

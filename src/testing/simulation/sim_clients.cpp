@@ -3,19 +3,21 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/records.hpp"
 #include "testing/check.hpp"
+#include "testing/simulation/sim_placement.hpp"
 
 namespace raftkit::testing {
 
 SimClients::SimClients(SimWorld& world, SimGroup& group)
     : world_(world), group_(group), options_(world.options) {
   group.clients = this;
-  for (std::size_t client = 0; client < options_.clients; ++client)
+  for (std::size_t client = 0; client < options_.clients && group.id != kHostListGroup; ++client)
     resting_.push_back(client);
   if (options_.operations_per_second)
     interval_ = SimTime(seconds(1)) * options_.clients * world.groups.size() /
                 *options_.operations_per_second;
-  if (group.has_sessions)
+  if (group.has_sessions && !options_.placed)  // A placed host has the sessions itself.
     session_clients_ = options_.sessions ? options_.clients : (options_.clients + 1) / 2;
 
   const SimBackup* const origin = world.origin;
@@ -57,6 +59,7 @@ SimTime SimClients::pause(std::size_t client) {
 
 void SimClients::begin(std::size_t client) {
   if (is_stopped_) return resting_.push_back(client);
+  if (options_.placed) return begin_routed(client);
   const auto nodes = group_.serving();
   if (nodes.empty()) return plan_next(client);
   // Whoever leads in an old term, cut off, believes it too.
@@ -65,28 +68,73 @@ void SimClients::begin(std::size_t client) {
   const bool asks_leader =
       !leaders.empty() && chance(world_.random, world_.settings.leader_percent);
   SimReplica& node = *any_of(world_.random, asks_leader ? leaders : nodes);
-  const std::uint64_t id = world_.next_operation++;
-  const bool reads = (!options_.command || options_.read) && chance(world_.random, 40);
-  Pending& pending = pending_[id];
-  pending.client = client;
-  pending.node = node.host().id();
-  pending.seen = last_position_;
+  const std::uint64_t id = add_pending(client, node.host().id());
+  Pending& pending = pending_.at(id);
   pending.term = node.driver().term();
   pending.asks_leader = node.leads();
-  pending.operation.client = client;
-  pending.operation.call = static_cast<std::uint64_t>(world_.clock.now().count());
-  pending.operation.input.key = static_cast<std::uint8_t>(world_.random.below(kSpareList));
-  if (!reads) pending.operation.input.number = id;
+  const bool reads = !pending.operation.input.number;
   if (!reads && has_session(client)) return attempt(id);
-  world_.trace.note(reads ? "read" : "append", node.host().id(), id);
-  world_.clock.after(seconds(15), [this, id] {
-    if (!is_stopped_ && pending_.contains(id)) became_unknown(id);
-  });
+  give_up_later(id);
   if (reads) {
     read(id, node);
   } else {
     propose(id, node, id);
   }
+}
+
+std::uint64_t SimClients::add_pending(std::size_t client, NodeId node) {
+  const std::uint64_t id = world_.next_operation++;
+  const bool reads = (!options_.command || options_.read) && chance(world_.random, 40);
+  Pending& pending = pending_[id];
+  pending.client = client;
+  pending.node = node;
+  pending.seen = last_position_;
+  pending.operation.client = client;
+  pending.operation.call = static_cast<std::uint64_t>(world_.clock.now().count());
+  pending.operation.input.key = static_cast<std::uint8_t>(world_.random.below(kSpareList));
+  if (!reads) pending.operation.input.number = id;
+  return id;
+}
+
+void SimClients::give_up_later(std::uint64_t id) {
+  const Pending& pending = pending_.at(id);
+  world_.trace.note(pending.operation.input.number ? "append" : "read", pending.node, id);
+  // A placed host answers by itself when SessionClientOptions::retry_for has passed.
+  world_.clock.after(seconds(options_.placed ? 45 : 15), [this, id] {
+    if (!is_stopped_ && pending_.contains(id)) became_unknown(id);
+  });
+}
+
+void SimClients::begin_routed(std::size_t client) {
+  const SimHost* host = world_.placement->any_host();
+  if (host == nullptr) return plan_next(client);
+  const std::uint64_t id = add_pending(client, host->id());
+  give_up_later(id);
+  const auto input = pending_.at(id).operation.input;
+  const auto finish = [this, id, input](error_code code, Index index, const Bytes& result) {
+    if (!pending_.contains(id)) return;
+    if (code) return failed(id, code);
+    const auto value = decode_list_value(result);
+    require(value.has_value(), "results: a call is answered without its result");
+    succeeded(id, index, *value);
+    group_.checks.saw(input.key, index, *value);
+  };
+  placement::Placement& layer = host->placement();
+  const SessionClientOptions options{world_.settings.session};
+  if (input.number) {
+    const auto done = [finish](error_code code, const ProposeResult& proposed) {
+      finish(code, proposed.index, proposed.result);
+    };
+    const Bytes command = ListCommand{input.key, id}.encode(draw_padding());
+    return layer.propose(group_.id, command, options, {done, layer.executor()});
+  }
+  const auto done = [finish](const Result<Bytes>& encoded) {
+    const auto answer = base::decode_record<ListAnswer>(encoded);
+    if (!answer) return finish(answer.error().code(), {}, {});
+    finish({}, answer->first, answer->second);
+  };
+  const Bytes query = Bytes::copy_of(std::string(1, static_cast<char>(input.key)));
+  layer.query(group_.id, query, options.retry_for, {done, layer.executor()});
 }
 
 void SimClients::propose(std::uint64_t id, SimReplica& node, std::uint64_t number) {
@@ -231,11 +279,11 @@ bool SimClients::waits_for(const Pending& pending, NodeId host) const {
   return pending.node == host && !asks_again;
 }
 
-void SimClients::require_answers_from(const SimReplica& replica) const {
+void SimClients::require_answers_from(NodeId host) const {
   for (const auto& [id, pending] : pending_)
-    require(!waits_for(pending, replica.host().id()),
+    require(!waits_for(pending, host),
             "callers: ",
-            replica.id(),
+            host,
             " has stopped without answering operation ",
             id);
 }

@@ -38,8 +38,8 @@ class SimClients {
   void forget_interval() { interval_.reset(); }
   /// Its process has ended: whoever waits for it will never hear.
   void node_crashed(NodeId node);
-  /// The replica has stopped in good order, so nobody may still be waiting for it.
-  void require_answers_from(const SimReplica& replica) const;
+  /// What the clients call there has stopped in good order, so nobody may still be waiting for it.
+  void require_answers_from(NodeId host) const;
 
   [[nodiscard]] const Counts& counts() const { return counts_; }
   [[nodiscard]] std::size_t pending() const { return pending_.size(); }
@@ -81,6 +81,10 @@ class SimClients {
   void plan_next(std::size_t client);
   [[nodiscard]] SimTime pause(std::size_t client);
   void begin(std::size_t client);
+  /// Draws the client's next operation, and returns its number.
+  std::uint64_t add_pending(std::size_t client, NodeId node);
+  void give_up_later(std::uint64_t id);
+  void begin_routed(std::size_t client);
   void propose(std::uint64_t id, SimReplica& node, std::uint64_t number);
   void read(std::uint64_t id, SimReplica& node);
   void look(std::uint64_t id, SimReplica& node);

@@ -42,6 +42,7 @@ void SimCluster::run() {
 void SimCluster::begin(const SimFaultPlan& plan) {
   if (std::ranges::count(plan, SimFault::replay, &SimFaultStep::fault) > 0)
     world_.network.keep_what_is_sent();
+  if (options_.placed) world_.placement = &placement_.emplace(world_);
   const std::size_t busy_groups = world_.groups.size() - (world_.groups.size() + 1) / 4;
   for (auto& [id, group] : world_.groups) {
     SimClients& clients = clients_.emplace_back(world_, group);
@@ -104,8 +105,10 @@ void SimCluster::apply(const SimFaultStep& step) {
   if (step.fault == SimFault::check_progress) {
     // The transport takes ten seconds to give up a snapshot that a fault has interrupted.
     const SimTime limit = 20 * timeout + seconds(10);
-    return faults_.hold(
-        [&] { report_.progress_checks += require_progress(world_, limit, "progress").size(); });
+    return faults_.hold([&] {
+      report_.progress_checks += require_progress(world_, limit, "progress").size();
+      if (placement_) placement_->require_service();
+    });
   }
 
   allow_leaders(step.fault);
@@ -178,7 +181,7 @@ void SimCluster::finish() {
     check_replay(group);
   }
   if (world_.has_lost_last_copy || (options_.damage && faults_.has_left_model())) return;
-  if (options_.seed % 4 == 0) recovery.force_new_group();
+  if (options_.seed % 4 == 0 && !options_.placed) recovery.force_new_group();
   if (options_.damage && options_.seed % 4 == 2) damage_all_copies(world_, world_.group({}));
   if (options_.damage && options_.seed % 4 == 3) remove_last_copy(world_, world_.group({}));
   const bool makes_mistakes =

@@ -8,6 +8,7 @@
 #include "testing/simulation/sim_clients.hpp"
 #include "testing/simulation/sim_faults.hpp"
 #include "testing/simulation/sim_images.hpp"
+#include "testing/simulation/sim_placement.hpp"
 
 namespace raftkit::testing {
 
@@ -43,6 +44,7 @@ class SimCluster {
   SimOperator operator_{world_};
   SimFaults faults_{world_, operator_};
   SimImages images_{world_, faults_, operator_};
+  std::optional<SimPlacement> placement_;
   std::deque<SimClients> clients_;
   std::optional<SimBackup> backup_;
   std::optional<std::size_t> most_leaders_;  // that there may have been; none: not settled yet

@@ -39,7 +39,8 @@ SimHost& SimFaults::pick(std::uint32_t choice) const {
 
 bool SimFaults::apply(const SimFaultStep& step) {
   const FaultKind& kind = FaultKind::of(step.fault);
-  SimGroup& group = world_.group(GroupId{step.group % world_.groups.size()});
+  const auto place = static_cast<std::ptrdiff_t>(step.group % world_.groups.size());
+  SimGroup& group = world_.group(std::next(world_.groups.begin(), place)->first);
   const SimReplica* leader = group.leader();
   if (!kind.fits(world_.options) || (is_for_leader(step) && leader == nullptr)) return false;
 
@@ -80,6 +81,8 @@ bool SimFaults::inject(const Target& target) {
       return strike_state(target);
     case Part::placement:
       return strike_placement(target);
+    case Part::cluster:
+      return strike_cluster(target);
     case Part::release:
       return change_release(target);
     case Part::members:

@@ -73,6 +73,8 @@ class SimFaults {
   bool strike_disk(const Target& target);
   bool strike_identity(const Target& target);
   bool change_release(const Target& target);
+  bool strike_cluster(const Target& target);
+  bool lose_hosts(const Target& target);
   bool go_down(SimHost& host, Farewell farewell, SimTime lasts);
   bool set_trap(const Target& target);
   void start_impostor(const SimHost& host, SimHost::Kind kind, SimTime lasts);

@@ -40,7 +40,8 @@ bool SimFaults::strike_members(const Target& target) {
 bool SimFaults::transfer(const Target& target, SimReplica* by) {
   const std::vector<NodeId>& voters = by->driver().membership()->voters;
   const Member* member = hub::member_on(target.in.membership(), target.other.id());
-  const bool is_leaving = target.a % 4 == 0;  // to somebody who is just being removed
+  // To somebody who is just being removed.
+  const bool is_leaving = target.a % 4 == 0 && !world_.options.placed;
   const NodeId to =
       is_leaving || member == nullptr ? voters[target.b / 8 % voters.size()] : member->id;
   if (is_leaving) operator_.reduce(*by, MemberOperation::remove, target.b);

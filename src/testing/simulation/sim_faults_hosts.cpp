@@ -7,8 +7,10 @@
 
 #include "base/founders.hpp"
 #include "base/level.hpp"
+#include "core/quorum.hpp"
 #include "driver/recovery.hpp"
 #include "testing/simulation/sim_faults.hpp"
+#include "testing/simulation/sim_placement.hpp"
 
 namespace raftkit::testing {
 
@@ -95,6 +97,59 @@ bool SimFaults::change_release(const Target& target) {
   if (host.is_upgraded && !world_.is_level_held) return false;
   go_down(host, Farewell::close, target.lasts);
   host.is_upgraded = !host.is_upgraded;
+  return true;
+}
+
+// --- a placed cluster
+
+bool SimFaults::strike_cluster(const Target& target) {
+  SimPlacement& placement = *world_.placement;
+  switch (target.fault) {
+    case SimFault::add_host:
+      return placement.add_host(target.b % 2 == 0 ? std::nullopt : std::optional(target.a));
+    case SimFault::retire_host:
+      return placement.retire(target.host);
+    case SimFault::add_group:
+      return placement.add_group();
+    case SimFault::pause_placement:
+      after(target.lasts, [&placement] { placement.resume(); });
+      return placement.pause();
+    case SimFault::lose_list:
+      disturb_all(target.lasts);
+      for (SimReplica* each : world_.group(kHostListGroup).serving()) {
+        count(each->faults.down, target.lasts);
+        if (each->host().is_responsive()) each->stop();
+      }
+      return true;
+    default:
+      return lose_hosts(target);
+  }
+}
+
+bool SimFaults::lose_hosts(const Target& target) {
+  std::vector<SimHost*> lost;
+  for (const auto& [id, host] : world_.hosts) {
+    const bool is_in_zone = target.fault == SimFault::lose_zone && host->zone == target.host.zone;
+    if (host.get() == &target.host || is_in_zone) lost.push_back(host.get());
+  }
+  const auto can_lose = [this](const SimHost* each) { return operator_.can_lose(*each); };
+  const auto keeps_quorum = [&](const auto& each) {
+    const auto stays = [&](NodeId voter) {
+      return std::ranges::count(lost, &each.second.replicas.at(voter)->host()) == 0;
+    };
+    return core::is_quorum(each.second.membership(), stays);
+  };
+  // A move that is under way could give a group a second voter in the zone.
+  const bool is_for_good = target.b % 2 == 0 && std::ranges::all_of(lost, can_lose) &&
+                           std::ranges::all_of(world_.groups, keeps_quorum) &&
+                           (lost.size() == 1 || world_.placement->is_at_rest());
+  for (SimHost* each : lost) {
+    go_down(*each,
+            target.b / 2 % 2 == 0 ? Farewell::close : Farewell::silent,
+            target.lasts + world_.settings.placement.replace_after);
+    each->faults.is_lost = each->faults.is_lost || is_for_good;
+  }
+  world_.marks.hit_if(is_for_good, "placement: hosts lost for good");
   return true;
 }
 

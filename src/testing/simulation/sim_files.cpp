@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "raftkit/host_types.hpp"
 #include "raftkit/storage.hpp"
 
 #include "storage/leveldb/leveldb_log.hpp"
@@ -13,7 +14,6 @@ namespace raftkit::testing {
 
 namespace {
 
-constexpr std::uint64_t kCapacity = std::uint64_t{1} << 40;
 constexpr std::uint64_t kReserve = std::uint64_t{8} << 20;
 constexpr const char* kLog = "member/log";
 constexpr const char* kGroups = "member/groups";
@@ -29,6 +29,7 @@ SimFiles::SimFiles(SimLogKind kind, const DiskImage& image, OnDamage on_damage)
   static_cast<void>(disk_.create_directories(kLog));
   for (GroupId group; group.value < kMostSimGroups; ++group.value)
     static_cast<void>(disk_.create_directories(snapshot_directory(group)));
+  static_cast<void>(disk_.create_directories(snapshot_directory(kHostListGroup)));
   restore(image);
 }
 
@@ -68,7 +69,7 @@ std::size_t SimFiles::lose_power(base::Random& random) {
   // Damage must keep off the last write, which no log can tell from a torn one. After a recovery
   // has synced the file, the disk no longer knows which sectors that write changed.
   image_ = disk_.image();
-  disk_.set_capacity(kCapacity);
+  disk_.set_capacity(capacity_);
   constexpr std::uint32_t kMostChanges = 40;  // that recovery needs
   std::size_t interrupted = 0;
   base::Random own(seed ^ 0x9ec07e9);
@@ -102,7 +103,7 @@ Result<SimFiles::Content> SimFiles::read_all(GroupId group) {
     const auto part = log_->read({.group = group,
                                   .first = next,
                                   .last = held.last,
-                                  .max_bytes = kCapacity,
+                                  .max_bytes = std::size_t{1} << 30,
                                   .accepts_lost = true});
     if (!part) return part.error();
     content.entries.insert(content.entries.end(), part->begin(), part->end());
@@ -141,11 +142,16 @@ void SimFiles::fill() {
   const bool is_for_segments = kind_ == SimLogKind::wal && numbers_.below(2) == 0;
   const std::uint64_t lacking = numbers_.below(2) == 0 ? 1 : kReserve / 2;
   const std::uint64_t room = is_for_segments ? kReserve + kSegmentBytes - 1 : kReserve - lacking;
-  disk_.set_capacity(kCapacity - *disk_.free_bytes("") + room);
+  disk_.set_capacity(capacity_ - *disk_.free_bytes("") + room);
+}
+
+void SimFiles::set_size(std::uint64_t bytes) {
+  capacity_ = kReserve + bytes;
+  make_room();
 }
 
 void SimFiles::make_room() {
-  disk_.set_capacity(kCapacity);
+  disk_.set_capacity(capacity_);
 }
 
 void SimFiles::open() {

@@ -74,6 +74,8 @@ class SimFiles {
   /// So that a batch with entries is refused, and everything else has room.
   void fill();
   void make_room();
+  /// Leaves the disk only so many bytes beside the log's reserve, from now on.
+  void set_size(std::uint64_t bytes);
 
  private:
   void open();
@@ -84,6 +86,7 @@ class SimFiles {
   const SimLogKind kind_;
   const OnDamage on_damage_;
   MemoryDisk disk_;
+  std::uint64_t capacity_ = std::uint64_t{1} << 40;
   DiskImage image_;
   base::Random numbers_{0x3a11};  // of logs and of their lives
   std::deque<std::function<void()>> background_;

@@ -5,7 +5,9 @@
 #include <string_view>
 
 #include "driver/recovery.hpp"
+#include "testing/simulation/sim_clients.hpp"
 #include "testing/simulation/sim_images.hpp"
+#include "testing/simulation/sim_placement.hpp"
 
 namespace raftkit::testing {
 
@@ -22,7 +24,10 @@ SimHost::SimHost(SimWorld& world, NodeId id, Site site, Kind kind)
            id,
            world.settings.log,
            {[this](GroupId each) -> SimGroup& { return group(each); },
-            [this] { cut_compaction_short(); }}) {}
+            [this] { cut_compaction_short(); }}) {
+  if (world.options.placed) store_ = StoreId{world.random.next() | 1U};
+  if (world.settings.disk_bytes) log_.files().set_size(*world.settings.disk_bytes);
+}
 
 SimHost::Run::Run(SimHost& host)
     : system(host.world_.clock,
@@ -123,10 +128,12 @@ void SimHost::make_engine(runtime::EngineOptions options) {
     return made;
   };
   const std::shared_ptr<LogStorage> borrowed(std::shared_ptr<void>(), &log_);
+  const auto sink =
+      world_.options.placed ? std::make_shared<SimLogSink>(world_.options.trace, id_) : nullptr;
   run_->engine = std::make_shared<runtime::Engine>(
       run_->system.executor(),
       std::move(options),
-      runtime::EngineParts{borrowed, transport, nullptr, run_->metrics, &run_->system, this});
+      runtime::EngineParts{borrowed, transport, sink, run_->metrics, &run_->system, this});
 }
 
 Result<void> SimHost::start_node() {
@@ -168,7 +175,11 @@ Result<void> SimHost::start_host() {
   run_->manager =
       std::make_shared<runtime::GroupManager>(run_->engine, options, *std::move(stores));
   if (world_.options.owned) run_->owner = std::make_unique<SimOwner>(world_, *this, *run_->manager);
-  return run_->manager->start();
+  auto started = run_->manager->start();
+  if (started && world_.placement != nullptr)
+    run_->placement =
+        &placement::Placement::attach(*run_->manager, world_.placement->setup_of(*this));
+  return started;
 }
 
 // --- ending
@@ -178,7 +189,13 @@ void SimHost::stop() {
   if (is_node_) return current_.at({})->stop();
   world_.trace.note("stop", id_);
   const auto end = [this](error_code /*code*/) {
-    process().post(SimTime(0), [this] { crash(SimNetwork::Farewell::close); });
+    process().post(SimTime(0), [this] {
+      if (world_.placement != nullptr) {
+        for (const auto& [id, group] : world_.groups)
+          group.clients->require_answers_from(id_);
+      }
+      crash(SimNetwork::Farewell::close);
+    });
   };
   run_->manager->stop({end, run_->system.executor()});
 }
@@ -209,6 +226,10 @@ void SimHost::crash(SimNetwork::Farewell farewell) {
   for (const auto& [group, replica] : current_)
     replica->release();
   run_.reset();
+  if (world_.placement != nullptr) {
+    for (const auto& [id, group] : world_.groups)
+      group.clients->node_crashed(id_);
+  }
   log_.crash();
 }
 

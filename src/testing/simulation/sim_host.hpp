@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "placement/placement.hpp"
 #include "runtime/group_manager.hpp"
 #include "testing/simulation/sim_log.hpp"
 #include "testing/simulation/sim_owner.hpp"
@@ -49,6 +50,26 @@ class SimMetrics final : public MetricsSink {
 
   std::uint64_t received = 0;
   std::uint64_t proposals_pending = 0;
+};
+
+/// Prints a process's log between the lines of the trace.
+class SimLogSink final : public LogSink {
+ public:
+  SimLogSink(std::ostream* out, NodeId host) : out_(out), host_(host) {}
+
+  [[nodiscard]] bool enabled(LogLevel level) const override {
+    return out_ != nullptr && level > LogLevel::debug;
+  }
+  void write(const LogRecord& record) override {
+    *out_ << "  log of n" << host_.value << ": " << record.event;
+    for (const LogField& field : record.fields)
+      *out_ << ' ' << field.key << '=' << field.value;
+    *out_ << '\n';
+  }
+
+ private:
+  std::ostream* out_;
+  NodeId host_;
 };
 
 /// Outlives its process: between crash() and start() only the disk is left. Owner: the simulation.
@@ -145,6 +166,10 @@ class SimHost final : private runtime::EngineTracer {
   }
   [[nodiscard]] const MachineOptions& options() const { return options_; }
   [[nodiscard]] bool has_changed_limit() const { return has_changed_limit_; }
+  /// Returns whether its log waits for room, although no fault has filled the disk.
+  [[nodiscard]] bool has_outgrown_disk() const {
+    return world_.settings.disk_bytes && is_up() && engine().hub().status().log_full;
+  }
   [[nodiscard]] Member describe(NodeId member) const;
   [[nodiscard]] SimGroup& group(GroupId id) {
     return branches_.contains(id) ? branches_.at(id) : world_.group(id);
@@ -171,12 +196,15 @@ class SimHost final : private runtime::EngineTracer {
   [[nodiscard]] runtime::Engine& engine() const { return *run_->engine; }
   /// Needs SimulationOptions::owned.
   [[nodiscard]] SimOwner& owner() const { return *run_->owner; }
+  /// Needs SimulationOptions::placed.
+  [[nodiscard]] placement::Placement& placement() const { return *run_->placement; }
   [[nodiscard]] SimTransport& transport() const { return *run_->transport; }
   [[nodiscard]] SimTraffic& traffic() const { return run_->traffic; }
   [[nodiscard]] const SimMetrics& metrics() const { return *run_->metrics; }
 
   Faults faults;
   bool is_upgraded = false;  ///< it does not run SimulationOptions::previous_release
+  std::uint32_t zone = 0;    ///< in a placed cluster
 
  private:
   using Task = base::Scheduler::Task;
@@ -192,6 +220,7 @@ class SimHost final : private runtime::EngineTracer {
     std::shared_ptr<runtime::Engine> engine;
     std::shared_ptr<runtime::GroupManager> manager;  // null in a single Node
     std::unique_ptr<SimOwner> owner;
+    placement::Placement* placement = nullptr;  // the manager owns it
     std::map<SimMoment, SimAction> traps;
     SimTime last_tick{0};
     bool is_stopping = false;

@@ -24,7 +24,8 @@ bool is_damage_report(const Error& error) {
 
 bool SimLog::is_excused(const Error& error) const {
   return (is_failing_ && (error == Errc::storage_failed || error == Errc::io_error)) ||
-         (is_full_ && error == Errc::out_of_space) || (damage_ && is_damage_report(error));
+         ((is_full_ || world_.settings.disk_bytes) && error == Errc::out_of_space) ||
+         (damage_ && is_damage_report(error));
 }
 
 void SimLog::fail_after(std::uint64_t changes) {

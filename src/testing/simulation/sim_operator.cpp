@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "testing/simulation/sim_damage.hpp"
+#include "testing/simulation/sim_placement.hpp"
 
 namespace raftkit::testing {
 
@@ -23,6 +24,7 @@ void SimOperator::start() {
   world_.clock.after(milliseconds(200), [this] { start(); });
   for (const auto& [id, host] : world_.hosts)
     look_after(*host);
+  if (world_.placement != nullptr) return world_.placement->look_after();
   for (auto& [id, group] : world_.groups)
     look_after(group);
 }

@@ -187,7 +187,9 @@ bool SimOperator::can_lose(const SimHost& host) const {
     const SimGroup& group = each.second;
     const Member* member = hub::member_on(group.membership(), host.id());
     if (!may_change(group) || !group.is_membership_settled()) return false;
-    if (member == nullptr) return world_.has_hosts();
+    // The placement may yet move a replica to the host.
+    if (member == nullptr)
+      return world_.options.placed ? group.membership().voters.size() > 2 : world_.has_hosts();
     return group.membership().voters.size() > 2 &&
            std::ranges::all_of(group.members(), [&](const SimReplica* other) {
              return group.checks.remembers_store(other->id(), member->id);

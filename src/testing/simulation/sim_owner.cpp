@@ -34,7 +34,7 @@ void SimOwner::look_after(const SimGroup& group) {
     // A program can make the same call at each start, also after the replica was moved away.
     const bool is_founder = hub::member_on(*group.bootstrap, host_.id()) != nullptr;
     const bool was_erased = host_.engine().hub().catalog().has_erased(group.id);
-    if (is_founder && (!was_erased || chance(world_.random, 5)))
+    if (is_founder && !world_.options.placed && (!was_erased || chance(world_.random, 5)))
       order_start(group.id,
                   {group.bootstrap->members,
                    host_.founder_of(group).seed(),
@@ -93,6 +93,8 @@ SimReplica& SimOwner::replica_for(GroupId id, const NodeOptions& options) const 
 
 /// The options stay as the host has chosen them where they concern the member's identity.
 void SimOwner::tune(GroupId group, NodeOptions& options) {
+  if (world_.options.placed && options.bootstrap != nullptr)
+    world_.guarded([&] { world_.found(world_.group(group), options.bootstrap); });
   SimReplica& replica = replica_for(group, options);
   if (host_.is_impostor() && &replica.host() != &host_)
     throw std::runtime_error("this clone does not simulate that group");

@@ -15,12 +15,6 @@ namespace {
 
 using Replicas = std::vector<SimReplica*>;
 
-bool has_healthy_disk(SimHost& host) {
-  const SimHost::Faults& faults = host.faults;
-  return faults.hung_disk + faults.slow_disk + faults.crawling_disk + faults.failed_restore == 0 &&
-         !host.log().is_full() && !host.log().is_failing() && !host.log().is_damaged();
-}
-
 bool is_quorum_of(const Membership& membership, const Replicas& replicas) {
   return !membership.voters.empty() && core::is_quorum(membership, [&](NodeId voter) {
     return std::ranges::count(replicas, voter, &SimReplica::id) > 0;
@@ -216,6 +210,13 @@ class ProgressWatch {
 };
 
 }  // namespace
+
+bool has_healthy_disk(SimHost& host) {
+  const SimHost::Faults& faults = host.faults;
+  return faults.hung_disk + faults.slow_disk + faults.crawling_disk + faults.failed_restore == 0 &&
+         !host.log().is_full() && !host.log().is_failing() && !host.log().is_damaged() &&
+         !host.has_outgrown_disk();
+}
 
 bool is_in_step(const SimWorld& world, const SimGroup& group) {
   const SimReplica* leader = group.settled_leader();

@@ -7,6 +7,8 @@
 
 namespace raftkit::testing {
 
+[[nodiscard]] bool has_healthy_disk(SimHost& host);
+
 /// Returns whether nothing is wrong with the group: all members are connected and follow a leader
 /// that has committed an entry of its term, and does not rely on a witness.
 [[nodiscard]] bool is_in_step(const SimWorld& world, const SimGroup& group);

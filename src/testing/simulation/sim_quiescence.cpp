@@ -57,7 +57,9 @@ Unmet unmet_by_group(SimWorld& world, const SimGroup& group) {
   if (group.clients->pending() > 0) return "callers: a request is not answered";
 
   // Without check-quorum, a leader that has lost its quorum keeps calling the others.
-  if (group.has_single_node() || (!has_quorum(group) && !world.settings.node.check_quorum))
+  // The coordinator of a placed cluster reads the list of hosts in each round.
+  if (group.has_single_node() || group.id == kHostListGroup ||
+      (!has_quorum(group) && !world.settings.node.check_quorum))
     return std::nullopt;
   for (const SimReplica* each : group.members()) {
     if (!each->is_up() || each->state() != hub::Replica::State::asleep)

@@ -12,6 +12,7 @@
 #include "testing/simulation/sim_clients.hpp"
 #include "testing/simulation/sim_damage.hpp"
 #include "testing/simulation/sim_limits.hpp"
+#include "testing/simulation/sim_placement.hpp"
 #include "testing/simulation/sim_quiescence.hpp"
 
 namespace raftkit::testing {
@@ -41,6 +42,7 @@ void SimRecovery::serve_again() {
   SimGroup& first = world_.group({});
   if (!is_plain()) stop_clients();
   faults_.heal();
+  if (world_.placement != nullptr) world_.placement->settle();
   world_.await(20 * kLongestElection,
                "a member whose disk is lost or damaged is not replaced",
                [this] { return !operator_.awaits_replacements(); });
@@ -252,7 +254,9 @@ void SimRecovery::lose_host() {
   for (auto& [id, group] : world_.groups) {
     if (has_quorum(group)) commit_everywhere(group);
   }
+  if (world_.placement != nullptr) world_.placement->require_service();
   faults_.heal();
+  if (world_.placement != nullptr) world_.placement->settle();
   await_quiescence(world_, operator_);
 }
 

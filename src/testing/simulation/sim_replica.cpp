@@ -2,6 +2,7 @@
 
 #include "base/level.hpp"
 #include "driver/recovery.hpp"
+#include "placement/host_list.hpp"
 #include "testing/simulation/lent_state_machine.hpp"
 #include "testing/simulation/sim_backup.hpp"
 #include "testing/simulation/sim_clients.hpp"
@@ -70,7 +71,7 @@ std::unique_ptr<StateMachine> SimReplica::lend_state_machine() {
     if (!host_.is_up()) return;  // A crash releases all replicas.
     world_.guarded([this] {
       require(!is_up(), "ownership: the state machine of ", id_, " is destroyed while it runs");
-      if (group_->clients != nullptr) group_->clients->require_answers_from(*this);
+      if (has_callers()) group_->clients->require_answers_from(host_.id());
     });
     release();
   });
@@ -82,11 +83,16 @@ void SimReplica::make_state_machine() {
     if (!host_.is_upgraded) world_.previous_version = machine_->command_versions().newest;
     return;
   }
+  if (group_->id == kHostListGroup) {
+    machine_ = std::make_unique<placement::HostListMachine>();
+    return;
+  }
   if (std::exchange(faults.loses_state, false)) list_disk_ = {};
   auto lists = std::make_unique<ListMachine>(
       group_->is_on_disk ? &list_disk_ : nullptr, world_.random.next(), world_.options.damage);
   lists->fail_restores_while(host_.faults.failed_restore);
   lists->set_newest_version(world_.settings.founding_level);
+  lists->set_padding(world_.settings.state_padding_bytes);
   lists_ = lists.get();
   machine_ = std::move(lists);
   if (!group_->has_sessions) return;
@@ -110,7 +116,7 @@ void SimReplica::stop() {
   note("stop");
   if (world_.options.owned) return runtime_->stop({});
   const auto finish = [this] {
-    if (group_->clients != nullptr) group_->clients->require_answers_from(*this);
+    if (has_callers()) group_->clients->require_answers_from(host_.id());
     host_.is_node() ? host_.crash(SimNetwork::Farewell::close) : release();
   };
   // The runtime must not be on the stack when it is destroyed.
@@ -142,7 +148,7 @@ void SimReplica::release() {
   if (files_) files_->end_crash();
   has_skipped_ = is_starting_ = is_stopping_ = is_ending_ = spoils_batch_ = has_spoiled_batch_ =
       false;
-  if (group_->clients != nullptr) group_->clients->node_crashed(host_.id());
+  if (has_callers()) group_->clients->node_crashed(host_.id());
 }
 
 void SimReplica::force(SimGroup& branch) {

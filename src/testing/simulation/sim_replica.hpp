@@ -173,6 +173,10 @@ class SimReplica final : public runtime::GroupTracer {
   [[nodiscard]] bool is_expected(const Error& error) const;
   [[nodiscard]] SimChecks& checks() const;
 
+  /// In a placed cluster, the clients call the host instead.
+  [[nodiscard]] bool has_callers() const {
+    return group_->clients != nullptr && !world_.options.placed;
+  }
   void make_state_machine();
   [[nodiscard]] Seed make_seed();
   [[nodiscard]] bool is_founder() const { return group_->first.membership->contains(id_); }

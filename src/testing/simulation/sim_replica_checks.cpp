@@ -6,6 +6,7 @@
 
 #include "testing/simulation/sim_host.hpp"
 #include "testing/simulation/sim_images.hpp"
+#include "testing/simulation/sim_placement.hpp"
 #include "testing/simulation/sim_replica.hpp"
 
 namespace raftkit::testing {
@@ -49,8 +50,9 @@ void SimReplica::note_newcomers(const PersistBatch& batch) {
     if (entry.type != EntryType::membership) continue;
     const auto change = decode_membership_change(entry.payload);
     for (const auto& [operation, member, must_be_member] : change.value().steps) {
-      if (member.host != NodeId{0} && !group_->replicas.contains(member.id))
-        world_.hosts.at(member.host)->add_replica(*group_, member.id);
+      if (member.host == NodeId{0} || group_->replicas.contains(member.id)) continue;
+      world_.hosts.at(member.host)->add_replica(*group_, member.id);
+      if (world_.placement != nullptr) world_.placement->check_move(*group_);
     }
   }
 }

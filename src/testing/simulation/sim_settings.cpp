@@ -105,6 +105,29 @@ void choose_workload(base::Random& random,
   if (chance(random, 25)) session.max_answer_bytes = 30;
 }
 
+void choose_placement(base::Random& random,
+                      SimSettings& settings,
+                      const SimulationOptions& options) {
+  // As launch_host() and Placement::prepare() do.
+  settings.host.balance_leaders = settings.node.promote_learners = false;
+  ++settings.host.max_groups;
+
+  PlacementOptions& placement = settings.placement;
+  placement.groups = options.groups - (options.groups > 1 && chance(random, 25) ? 1 : 0);
+  choose(random, placement.replicas, {1, 2, 3, 4, 5});
+  placement.replace_after = seconds(8 + random.below(8));
+  placement.max_moves = 1 + random.below(3);
+  settings.founders = chance(random, 20) ? 1 : options.nodes;
+  settings.are_zones_machines = chance(random, 15);
+  settings.zones = settings.are_zones_machines ? std::max(3 + random.below(2), placement.replicas)
+                                               : 2 + random.below(3);
+  choose(random, settings.state_padding_bytes, {5'000, 70'000});
+  // A host may store two snapshots of each group, and receive a third.
+  if (chance(random, 30))
+    settings.disk_bytes = 3 * options.groups * settings.state_padding_bytes +
+                          (6 + random.below(10)) * SimFiles::kSegmentBytes;
+}
+
 }  // namespace
 
 SimSettings choose_settings(const SimulationOptions& options) {
@@ -138,6 +161,7 @@ SimSettings choose_settings(const SimulationOptions& options) {
   settings.host.health = settings.node.health;
   if (options.groups > 0) choose_host(random, settings);
   choose_workload(random, settings, options);
+  if (options.placed) choose_placement(random, settings, options);
   if (!options.unequal) return settings;
   if (settings.node.election_timeout == NodeOptions{}.election_timeout && chance(random, 30))
     settings.span = milliseconds(75) - settings.distance;
@@ -179,6 +203,9 @@ std::string SimSettings::describe() const {
   if (host.max_groups > 0)
     text << ", balancing " << host.balance_leaders << ", apply threads " << host.apply_threads
          << ", ample memory " << has_ample_memory();
+  if (founders > 0)
+    text << ", replicas " << placement.replicas << ", zones " << zones << ", disk bytes "
+         << disk_bytes.value_or(0);
   return text.str();
 }
 

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "raftkit/host.hpp"
+#include "raftkit/placement.hpp"
 #include "raftkit/sessions.hpp"
 #include "raftkit/testing/simulation.hpp"
 
@@ -36,6 +38,14 @@ struct SimSettings {
   bool has_sessions = false;         ///< the built-in state machines in memory have
   bool is_beyond_model = false;  ///< disks may be damaged anywhere, and on any number of members
   std::size_t socket_bytes = std::size_t{1} << 20;
+
+  // With SimulationOptions::placed.
+  PlacementOptions placement;  ///< The operator adds the groups that these leave out.
+  std::size_t founders = 0;    ///< The other hosts join.
+  std::uint32_t zones = 1;
+  bool are_zones_machines = false;  ///< The hosts give their zone as PlacementOptions::machine.
+  std::size_t state_padding_bytes = 0;
+  std::optional<std::uint64_t> disk_bytes;  ///< beside the log's reserve; none: plenty
 
   // The longest times.
   SimTime loop_delay{0};

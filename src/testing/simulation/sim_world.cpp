@@ -4,6 +4,7 @@
 
 #include "base/founders.hpp"
 #include "base/level.hpp"
+#include "base/records.hpp"
 #include "driver/recovery.hpp"
 #include "testing/simulation/sim_backup.hpp"
 #include "testing/simulation/sim_host.hpp"
@@ -109,6 +110,7 @@ SimWorld::SimWorld(const SimulationOptions& given, const SimBackup* backup)
   const std::size_t count = origin != nullptr ? 1 : std::max<std::size_t>(options.groups, 1);
   for (GroupId id; id.value < count; ++id.value)
     add_group(id);
+  if (options.placed) add_group(kHostListGroup);
 }
 
 SimWorld::~SimWorld() = default;
@@ -141,21 +143,36 @@ MembershipPtr SimWorld::choose_founders(GroupId id) {
 }
 
 void SimWorld::add_group(GroupId id) {
-  const MembershipPtr bootstrap = choose_founders(id);
+  const auto nobody = std::make_shared<const Membership>();
+  SimGroup& group = groups.try_emplace(id, clock, id, SnapshotMeta{{}, nobody}).first->second;
+  group.bootstrap = nobody;
+  if (id != kHostListGroup) {
+    group.is_on_disk = settings.is_on_disk == (id.value % 3 != 1);
+    group.has_sessions = options.sessions || (settings.has_sessions && !group.is_on_disk);
+  }
+  if (!options.placed) found(group, choose_founders(id));
+}
+
+void SimWorld::found(SimGroup& group, const MembershipPtr& bootstrap) {
+  if (!group.bootstrap->members.empty())
+    return require(*group.bootstrap == *bootstrap, "founding: a group gets other founders");
+  const bool is_list = group.id == kHostListGroup;
   const EntryId last = origin != nullptr ? origin->meta.last : driver::kBootstrap;
   const std::string digest = origin != nullptr && has_hosts() ? to_string(last) + "/" : "";
   const MembershipPtr founders = base::with_founders(*hub::derive_founders(bootstrap, 0, digest));
-  const MembershipPtr first = origin != nullptr
-                                  ? base::at_level(*founders, origin->meta.membership->level)
-                                  : base::founded_at_level(*founders, settings.founding_level);
-  SimGroup& group = groups.try_emplace(id, clock, id, SnapshotMeta{last, first}).first->second;
+  const MembershipPtr first =
+      origin != nullptr
+          ? base::at_level(*founders, origin->meta.membership->level)
+          : base::founded_at_level(*founders,
+                                   is_list ? placement::kHostListLevel : settings.founding_level);
   group.bootstrap = bootstrap;
-  group.is_on_disk = settings.is_on_disk == (id.value % 3 != 1);
-  group.has_sessions = options.sessions || (settings.has_sessions && !group.is_on_disk);
+  group.first = {last, first};
+  group.checks = SimChecks(group.first);
+  group.checked_ids = last.index;
 
   using Workload = SimChecks::Workload;
   if (group.has_sessions) group.checks.expect(Workload::lists_in_sessions);
-  if (options.command)
+  if (options.command || is_list)
     group.checks.expect(options.sessions ? Workload::embedders_in_sessions : Workload::embedders);
   if (options.command && (options.read || compares_states(options))) group.checks.keep_commands();
   if (options.witness) group.checks.expect_witnesses();
@@ -195,6 +212,8 @@ void SimWorld::guarded(const std::function<void()>& check) {
 // --- queries
 
 Bytes SimWorld::spare_command(const SimReplica& through, std::size_t padding) {
+  if (through.group().id == kHostListGroup)
+    return base::encode_record(placement::ListChange{.forgotten = {NodeId{next_spare_++}}});
   if (!options.command)
     return through.as_proposed(ListCommand{kSpareList, next_spare_++}.encode(padding));
   // The checks of progress need a command that the group's level allows.

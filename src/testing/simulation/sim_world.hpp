@@ -25,6 +25,7 @@ namespace raftkit::testing {
 class SimClients;
 class SimHost;
 class SimImages;
+class SimPlacement;
 class SimReplica;
 struct SimBackup;
 
@@ -112,6 +113,9 @@ class SimWorld {
 
   /// Adds a host with the next free ID. The operator starts it.
   SimHost& add_host(Site site);
+  /// Gives the group its first members. In a placed cluster it has none until a host founds it, and
+  /// each of its founders must name the same ones.
+  void found(SimGroup& group, const MembershipPtr& bootstrap);
 
   /// Lets time pass, unless SimulationOptions::until_event comes first.
   void run_until(SimTime end);
@@ -157,8 +161,8 @@ class SimWorld {
   SimNetwork network{clock, random};
   SimDirectory directory;
   SimMarks marks;
-  std::map<GroupId, SimGroup> groups;
-  GroupId last_group;                                ///< whose checks ran last; a failure names it
+  std::map<GroupId, SimGroup> groups;  ///< In a placed cluster, the last is the list of hosts.
+  GroupId last_group;                  ///< whose checks ran last; a failure names it
   std::map<NodeId, std::unique_ptr<SimHost>> hosts;  ///< all that there have been
   std::vector<std::unique_ptr<SimHost>> impostors;
   std::vector<SimNotice> notices;    ///< all that were sent between hosts that own their replicas
@@ -175,6 +179,7 @@ class SimWorld {
   /// Disks have returned to older images, so Raft promises nothing. Only SimImages checks the
   /// members.
   SimImages* images = nullptr;
+  SimPlacement* placement = nullptr;  ///< with SimulationOptions::placed
 
   bool is_level_held = options.previous_release && origin == nullptr;
   std::uint32_t previous_version = 0;  ///< of SimulationOptions::previous_release, once it has run

@@ -29,6 +29,11 @@ std::optional<std::string> find_missing_option(const SimulationOptions& options)
   if (options.damage && (options.command || options.back_up_and_restore))
     return "damage cannot be combined with command or back_up_and_restore";
   if (options.owned && options.groups == 0) return "owned needs groups";
+  if (options.placed && !options.owned) return "placed needs owned";
+  if (options.placed && (options.command || options.witness || options.damage || options.unequal ||
+                         options.back_up_and_restore))
+    return "placed cannot be combined with command, witness, damage, unequal or "
+           "back_up_and_restore";
   if (options.check_read && !options.read) return "check_read needs read";
   if (options.on_restore && !options.back_up_and_restore)
     return "on_restore needs back_up_and_restore";

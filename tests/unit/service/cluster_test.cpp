@@ -1,4 +1,4 @@
-// Services with PlacementOptions. tests/property/placement has their behaviour under faults.
+// Services with PlacementOptions. `raftkit-sim --placed` tests their behaviour under faults.
 #include <filesystem>
 #include <fstream>
 

@@ -1,6 +1,7 @@
 // The placement's decisions, as a table of situations.
 #include "placement/plan.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -31,7 +32,7 @@ struct Situation {
   std::set<std::uint64_t> silent = {};
   std::set<std::uint64_t> retired = {};
   std::set<std::uint64_t> full = {};
-  std::uint64_t stale = 0;  ///< still stores a removed replica of group 1
+  std::uint64_t stale = 0;            ///< still stores a removed replica of group 1
   std::string zones = {};             ///< a letter for each host
   std::uint64_t ticks = kGraceTicks;  ///< for which all this has lasted
   bool is_paused = false;
@@ -164,6 +165,31 @@ TEST_CASE("The placement evens out replicas, and separates those of one zone", "
   REQUIRE(moves.size() == 1);
   CHECK(moves.front().to == NodeId{4});
   CHECK((situation.zones.empty() || moves.front().from != NodeId{3}));
+}
+
+TEST_CASE("A host that joins 30 others gets its share of 1,000 groups in few moves",
+          "[placement]") {
+  Situation situation{.hosts = 31, .voters = {}};
+  const std::uint64_t zones = GENERATE(as<std::uint64_t>(), 3, 31);
+  for (std::uint64_t host = 0; host < situation.hosts; ++host)
+    situation.zones += static_cast<char>('A' + host % zones);
+  for (std::uint64_t group = 0; group < 1'000; ++group)
+    situation.voters.push_back({1 + group % 30, 1 + (group + 1) % 30, 1 + (group + 2) % 30});
+
+  std::size_t moves = 0;
+  for (bool is_moving = true; is_moving && moves < 200;) {
+    const std::vector<placement::Order> orders = plan_for(situation).overview.moves;
+    for (const placement::Order& each : orders)
+      std::ranges::replace(
+          situation.voters.at(each.group.value - 1), each.from.value, each.to.value);
+    moves += orders.size();
+    is_moving = !orders.empty();
+  }
+
+  const auto share = static_cast<std::size_t>(std::ranges::count_if(
+      situation.voters, [](const Numbers& each) { return std::ranges::count(each, 31) > 0; }));
+  CHECK(share >= 90);
+  CHECK(moves == share);
 }
 
 }  // namespace raftkit::test::placement_plan

@@ -1,0 +1,305 @@
+#include "testing/simulation/sim_placement.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "core/quorum.hpp"
+#include "testing/simulation/sim_progress.hpp"
+
+namespace raftkit::testing {
+
+namespace {
+
+/// After this time, every host has seen the result of a round of the coordinator.
+constexpr SimTime kRest = seconds(4);
+
+bool has_voter(const SimGroup& group, const SimHost& host) {
+  const Member* member = hub::member_on(group.membership(), host.id());
+  return member != nullptr && group.membership().is_voter(member->id);
+}
+
+}  // namespace
+
+SimPlacement::SimPlacement(SimWorld& world)
+    : world_(world), groups_(world.settings.placement.groups) {
+  for (const auto& [id, host] : world.hosts)
+    host->zone = static_cast<std::uint32_t>(id.value % world.settings.zones);
+}
+
+placement::Setup SimPlacement::setup_of(const SimHost& host) const {
+  const SimSettings& settings = world_.settings;
+  placement::Setup setup{settings.placement, {}};
+  (settings.are_zones_machines ? setup.options.machine : setup.options.zone) =
+      "zone " + std::to_string(host.zone);
+  for (const auto& [id, other] : world_.hosts) {
+    if (host.id().value > settings.founders) {
+      setup.contacts.push_back({id, {SimTransport::url_of(id)}});
+    } else if (id.value <= settings.founders) {
+      setup.founding_hosts.push_back(other->describe(id));
+    }
+  }
+  return setup;
+}
+
+SimHost* SimPlacement::any_host() {
+  std::vector<SimHost*> hosts;
+  for (const auto& [id, host] : world_.hosts) {
+    if (host->is_responsive()) hosts.push_back(host.get());
+  }
+  return hosts.empty() ? nullptr : any_of(world_.random, hosts);
+}
+
+std::vector<SimHost*> SimPlacement::active() const {
+  std::vector<SimHost*> found;
+  for (const auto& [id, host] : world_.hosts) {
+    if (!host->faults.is_lost && !retired_.contains(id)) found.push_back(host.get());
+  }
+  return found;
+}
+
+// --- what the operator does
+
+bool SimPlacement::add_host(std::optional<std::uint32_t> zone) {
+  std::vector<std::size_t> counts(world_.settings.zones);
+  for (const SimHost* each : active())
+    ++counts.at(each->zone);
+  const auto emptiest =
+      static_cast<std::uint32_t>(std::ranges::min_element(counts) - counts.begin());
+  world_.add_host(Site::first).zone = zone.value_or(emptiest) % world_.settings.zones;
+  note_cause();
+  return true;
+}
+
+bool SimPlacement::retire(const SimHost& host) {
+  note_cause();
+  return retired_.insert(host.id()).second;
+}
+
+bool SimPlacement::add_group() {
+  if (groups_ == world_.options.groups) return false;
+  note_cause();
+  ++groups_;
+  return true;
+}
+
+/// A second pause could be ended by a late copy of the order that ended the first.
+bool SimPlacement::pause() {
+  return !paused_at_ && !std::exchange(is_paused_, true);
+}
+
+bool SimPlacement::lacks_hosts() const {
+  std::set<std::uint64_t> machines;
+  for (const SimHost* each : active())
+    machines.insert(world_.settings.are_zones_machines ? each->zone : each->id().value);
+  return machines.size() < world_.settings.placement.replicas;
+}
+
+placement::ListChange SimPlacement::missing_in(const ClusterStatus& status) const {
+  placement::ListChange change;
+  for (const ClusterStatus::Host& host : status.hosts) {
+    if (retired_.contains(host.member.id) && !host.is_retired)
+      change.retired[host.member.id] = true;
+  }
+  for (GroupId id{world_.settings.placement.groups}; id.value < groups_; ++id.value) {
+    if (std::ranges::count(status.groups, id) == 0) change.added.try_emplace(id);
+  }
+  if (status.is_paused != is_paused_) change.paused = is_paused_;
+  return change;
+}
+
+void SimPlacement::look_after() {
+  watch_hosts();
+  if (lacks_hosts() && chance(world_.random, 5)) add_host({});
+  const SimHost* host = world_.now() < next_order_ ? nullptr : any_host();
+  if (host == nullptr) return;
+  next_order_ = world_.now() + seconds(1);
+  placement::Placement& layer = host->placement();
+  const ClusterStatus status = layer.status();
+  if (status.is_paused && !paused_at_) paused_at_ = world_.now();
+  for (const std::string& reason : status.waiting) {
+    for (const auto& [id, each] : world_.hosts) {
+      if (each->faults.is_lost && reason.find("retire those") != std::string::npos) retire(*each);
+    }
+  }
+  const placement::ListChange change = missing_in(status);
+  if (change.retired.empty() && change.added.empty() && !change.paused) return;
+  busy_at_ = world_.now();
+  layer.change(change, {[](const Result<void>&) {}, layer.executor()});
+}
+
+// --- caution
+
+bool SimPlacement::are_many_down() const {
+  const auto is_missing = [this](const auto& host) {
+    return !host.second->is_up() && !retired_.contains(host.first) && load_of(*host.second) > 0;
+  };
+  const auto missing = static_cast<std::size_t>(std::ranges::count_if(world_.hosts, is_missing));
+  return missing > std::max<std::size_t>(1, world_.hosts.size() / 4);
+}
+
+/// A replica may move only after an order, or after its host has had trouble for long.
+void SimPlacement::watch_hosts() {
+  const SimTime now = world_.now();
+  for (const auto& [id, host] : world_.hosts) {
+    if (world_.marks.excuses(world_.is_healed && host->has_outgrown_disk(),
+                             "excuse: the operator enlarges a disk"))
+      host->log().files().set_size(std::uint64_t{1} << 30);
+    const auto works = [&host = *host](const auto& group) {
+      const SimReplica* replica = host.find(group.first);
+      return !has_voter(group.second, host) || (replica != nullptr && replica->faults.blocked == 0);
+    };
+    if ((host->faults.is_lost && load_of(*host) == 0) ||
+        (host->is_responsive() && has_healthy_disk(*host) && world_.path_faults == 0 &&
+         std::ranges::all_of(world_.groups, works)))
+      continue;
+    Trouble& trouble = troubles_.try_emplace(id, Trouble{now, now}).first->second;
+    trouble = {now > trouble.last_seen + kRest ? now : trouble.began, now};
+    busy_at_ = now;
+    if (now > trouble.began + world_.settings.placement.replace_after - kRest) note_cause();
+  }
+  if (!waits_for().empty() || lacks_hosts() || is_paused_) busy_at_ = now;
+  if (now > busy_at_ + kRest) has_cause_ = may_move_ = false;
+  const bool is_held = (is_paused_ && paused_at_) || are_many_down();
+  world_.marks.hit_if(has_cause_ && is_held && !may_move_, "placement: moves are held back");
+  may_move_ = may_move_ || (has_cause_ && !is_held);
+
+  const std::size_t replicas = world_.settings.placement.replicas;
+  for (const auto& [id, group] : world_.groups) {
+    const std::size_t voters = group.membership().voters.size();
+    std::size_t& most = most_voters_[id];
+    require(voters >= most, "caution: group ", id.value, " has lost a voter that it needs");
+    most = std::min({voters, replicas, id == kHostListGroup ? 3 : replicas});
+  }
+}
+
+void SimPlacement::check_move(SimGroup& group) {
+  group.disturb();
+  world_.marks.hit("placement: a move has its cause checked");
+  require(may_move_, "caution: a replica of group ", group.id.value, " moves without a cause");
+  const auto is_moving = [](const auto& each) {
+    return !each.second.membership().learners.empty();
+  };
+  const auto is_over = [this](const auto& each) {
+    return world_.now() > each.second.last_seen + kRest;
+  };
+  // A coordinator cannot count the moves of a group whose leader does not report.
+  require(!world_.is_calm_for(kRest) || !std::ranges::all_of(troubles_, is_over) ||
+              std::cmp_less(std::ranges::count_if(world_.groups, is_moving),
+                            world_.settings.placement.max_moves),
+          "caution: more replicas move at once than max_moves allows");
+}
+
+// --- service
+
+void SimPlacement::require_service() {
+  const auto is_plain = [](const auto& each) {
+    SimHost& host = *each.second;
+    return !host.is_up() || (host.is_responsive() && has_healthy_disk(host));
+  };
+  const auto has_fault = [](const auto& each) {
+    const auto is_blocked = [](const auto& replica) { return replica.second->faults.blocked > 0; };
+    return each.second.faults > 0 || std::ranges::any_of(each.second.replicas, is_blocked);
+  };
+  if (world_.path_faults > 0 || !std::ranges::all_of(world_.hosts, is_plain) ||
+      std::ranges::any_of(world_.groups, has_fault))
+    return;
+  world_.marks.hit_if(!world_.is_healed, "placement: every host must serve during a fault");
+
+  enum class Call : std::uint8_t { due, open, answered };
+  const auto calls = std::make_shared<std::map<std::pair<NodeId, GroupId>, Call>>();
+  const auto is_served = [&](const SimHost& host, const SimGroup& group) {
+    const auto runs = [&](NodeId voter) { return group.replicas.at(voter)->is_up(); };
+    // A host that has just started knows only the hosts on its command line.
+    if (!host.is_responsive() || host.placement().status().groups.empty() ||
+        group.id == kHostListGroup || group.leader() == nullptr ||
+        !core::is_quorum(group.membership(), runs))
+      return true;
+    const std::pair key(host.id(), group.id);
+    Call& call = (*calls)[key];
+    if (call != Call::due) return call == Call::answered;
+    call = Call::open;
+    const auto done = [calls, key](error_code failed, const ProposeResult&) {
+      calls->at(key) = failed ? Call::due : Call::answered;
+    };
+    const Bytes command = ListCommand{kSpareList, world_.next_operation++}.encode(0);
+    host.placement().propose(
+        group.id, command, {world_.settings.session}, {done, host.placement().executor()});
+    return false;
+  };
+  world_.await(seconds(45), "a host does not serve a group that has a quorum", [&] {
+    bool is_done = true;
+    for (const auto& [id, host] : world_.hosts) {
+      for (const auto& [group_id, group] : world_.groups)
+        is_done = is_served(*host, group) && is_done;
+    }
+    return is_done;
+  });
+}
+
+// --- the result
+
+std::string SimPlacement::waits_for() const {
+  for (const auto& [id, host] : world_.hosts) {
+    if (!host->is_up()) continue;
+    const ClusterStatus status = host->placement().status();
+    if (!status.moves.empty())
+      return "group " + std::to_string(status.moves.front().group.value) + " moves";
+    if (!status.waiting.empty()) return status.waiting.back();
+  }
+  return {};
+}
+
+void SimPlacement::settle() {
+  while (add_group()) {
+  }
+  busy_at_ = world_.now();
+  for (const SimTime end = world_.now() + seconds(180); world_.now() <= busy_at_ + kRest;
+       world_.run_for(milliseconds(200))) {
+    if (world_.is_cut_short()) return;
+    if (world_.now() > end) fail("placement: it does not end: " + waits_for() + world_.describe());
+  }
+  check_places();
+  require_service();
+}
+
+std::size_t SimPlacement::load_of(const SimHost& host) const {
+  return static_cast<std::size_t>(std::ranges::count_if(world_.groups, [&](const auto& each) {
+    return each.first != kHostListGroup && has_voter(each.second, host);
+  }));
+}
+
+void SimPlacement::check_places() const {
+  const std::vector<SimHost*> hosts = active();
+  std::set<std::uint32_t> zones;
+  for (const SimHost* each : hosts) {
+    zones.insert(each->zone);
+    for (const SimHost* other : hosts)
+      require(each->zone != other->zone || load_of(*each) <= load_of(*other) + 1,
+              "balance: host ",
+              each->id(),
+              " has far more replicas than host ",
+              other->id(),
+              world_.describe());
+  }
+  const std::size_t replicas = world_.settings.placement.replicas;
+  for (const auto& [id, group] : world_.groups) {
+    world_.last_group = id;
+    std::multiset<std::uint32_t> used;
+    for (const SimHost* each : hosts) {
+      if (has_voter(group, *each)) used.insert(each->zone);
+    }
+    const bool has_enough = id == kHostListGroup ? used.size() >= std::min<std::size_t>(replicas, 3)
+                                                 : used.size() == replicas;
+    require(has_enough && used.size() == group.membership().members.size(),
+            "placement: a group does not have its voters on active hosts",
+            world_.describe());
+    const std::size_t wanted =
+        world_.settings.are_zones_machines ? used.size() : std::min(zones.size(), used.size());
+    require(std::set(used.begin(), used.end()).size() == wanted,
+            "placement: a group lies in too few zones",
+            world_.describe());
+  }
+}
+
+}  // namespace raftkit::testing
