@@ -31,13 +31,12 @@ std::function<void(error_code)> Agent::begin(const Order& order) {
   working_[order.group] = {order, call};
   return [this, call, order](error_code failed) {
     if (!call->finish()) return;
-    working_.at(order.group).ends_at = site_.now + (failed ? 3 * site_.timeout_ticks : 0);
-    if (!failed || site_.is_stopping) return;
-    site_.engine.log_sink().log(
-        LogLevel::info,
-        "placement_step_failed",
-        "a step of the placement has failed, and is planned again",
-        {{"group", std::to_string(order.group.value)}, {"error", failed.message()}});
+    working_.at(order.group).ends_at = site_.now() + (failed ? 3 * site_.timeout_ticks() : 0);
+    if (!failed || site_.is_stopping()) return;
+    site_.log().log(LogLevel::info,
+                    "placement_step_failed",
+                    "a step of the placement has failed, and is planned again",
+                    {{"group", std::to_string(order.group.value)}, {"error", failed.message()}});
   };
 }
 
@@ -47,26 +46,25 @@ void Agent::found(const Order& order) {
   const auto done = begin(order);
   ReplicaOptions options{listed->second.founders};
   if (listed->second.is_from_backup) {
-    if (!site_.setup.backup.contains(order.group)) return done(Errc::not_found);
-    options.seed = site_.setup.backup.at(order.group);
+    if (!site_.setup().backup.contains(order.group)) return done(Errc::not_found);
+    options.seed = site_.setup().backup.at(order.group);
   }
-  site_.manager.order(
-      order.group,
-      {options, site_.manager.back_in_strand<Result<void>>([done](const Result<void>& started) {
-         done(started ? error_code() : started.error().code());
-       })});
+  site_.order(order.group,
+              {options, site_.back_in_strand<Result<void>>([done](const Result<void>& started) {
+                 done(started ? error_code() : started.error().code());
+               })});
 }
 
 void Agent::change(runtime::Group& group, const Order& order) {
-  auto done = site_.manager.back_in_strand<error_code>(begin(order));
+  auto done = site_.back_in_strand<error_code>(begin(order));
   const HostList& list = site_.list();
   if (order.kind == Order::Kind::move && list.hosts.contains(order.to)) {
-    site_.engine.log_sink().log(LogLevel::info,
-                                "replica_moves",
-                                "a replica moves to another host",
-                                {{"group", std::to_string(order.group.value)},
-                                 {"from", order.from == NodeId{0} ? "" : list.name_of(order.from)},
-                                 {"to", list.name_of(order.to)}});
+    site_.log().log(LogLevel::info,
+                    "replica_moves",
+                    "a replica moves to another host",
+                    {{"group", std::to_string(order.group.value)},
+                     {"from", order.from == NodeId{0} ? "" : list.name_of(order.from)},
+                     {"to", list.name_of(order.to)}});
     return group.move_replica(
         order.from, list.hosts.at(order.to).member, std::move(done), working_.at(order.group).call);
   }
@@ -94,18 +92,17 @@ void Agent::change(runtime::Group& group, const Order& order) {
 // --- reports
 
 HostReport Agent::make_report() {
-  const hub::Catalog& catalog = site_.engine.hub().catalog();
-  HostReport report{site_.self, site_.list().version};
+  const hub::Catalog& catalog = site_.catalog();
+  HostReport report{site_.self(), site_.list().version};
   report.stored = catalog.groups();
-  report.has_backup = !site_.setup.backup.empty();
+  report.has_backup = !site_.setup().backup.empty();
   report.has_history = !site_.list().is_begun &&
-                       std::ranges::any_of(site_.rules.first_groups, [&](const auto& each) {
+                       std::ranges::any_of(site_.rules().first_groups, [&](const auto& each) {
                          return catalog.member_of(each.first) || catalog.has_erased(each.first);
                        });
   // One group's bad command fails its replicas everywhere, and says nothing about their hosts.
-  report.can_take =
-      !site_.is_stopping && !site_.engine.hub().links().says_cannot_write() &&
-      site_.manager.status().failed.size() <= std::max<std::size_t>(1, report.stored.size() / 2);
+  report.can_take = !site_.is_stopping() && !site_.links().says_cannot_write() &&
+                    site_.failed_replicas() <= std::max<std::size_t>(1, report.stored.size() / 2);
   for (const GroupId id : report.stored) {
     const auto group = site_.running(id);
     hub::HostedReplica* replica = group == nullptr ? nullptr : group->replica().hosted();
@@ -117,7 +114,7 @@ HostReport Agent::make_report() {
       report.led[id] = describe(*replica, report);
   }
   std::erase_if(working_, [this](const auto& each) {
-    return each.second.ends_at && *each.second.ends_at <= site_.now;
+    return each.second.ends_at && *each.second.ends_at <= site_.now();
   });
   for (const auto& [group, work] : working_)
     report.working.push_back(work.order);
@@ -134,7 +131,7 @@ LedGroup Agent::describe(hub::HostedReplica& leader, HostReport& report) const {
       report.unlisted[host] = {.id = host, .peer_urls = member.peer_urls};
     const driver::MemberHealth health = own.reports().health_of(member.id);
     const bool is_there = member.id == leader.member() || leader.is_available(member.id);
-    const bool is_full = site_.engine.hub().links().cannot_write(host);
+    const bool is_full = site_.links().cannot_write(host);
     SeenMember& seen =
         led.members.emplace_back(SeenMember{host, members.is_voter(member.id), member.is_witness});
     seen.has_run = member.store != StoreId{0};

@@ -7,7 +7,7 @@
 namespace raftkit::placement {
 
 void Coordinator::tick() {
-  if (!next_round_ || site_.now < *next_round_) return;
+  if (!next_round_ || site_.now() < *next_round_) return;
   next_round_.reset();
   site_.read_list(Site::Freshness::linearizable, [weak = weak_from_this()](bool is_read) {
     const auto self = weak.lock();
@@ -21,8 +21,8 @@ void Coordinator::tick() {
 void Coordinator::poll() {
   const HostListPtr list = site_.shared_list();
   if (list->hosts.empty()) {
-    ListChange first{{site_.self}};
-    for (const Member& each : site_.setup.founding_hosts)
+    ListChange first{{site_.self()}};
+    for (const Member& each : site_.setup().founding_hosts)
       first.described.push_back({{.id = each.id, .peer_urls = each.peer_urls}});
     return commit(first);
   }
@@ -44,30 +44,30 @@ void Coordinator::poll() {
                        has_list ? Bytes() : encoded,
                        std::move(plan_.orders[id]),
                        plan_.overview};
-    site_.requests.ask(id,
-                       runtime::Topic::poll,
-                       base::encode_record(request),
-                       2 * site_.timeout_ticks,
-                       [weak = weak_from_this(), host = id](const Result<Bytes>& reply) {
-                         const auto self = weak.lock();
-                         if (self == nullptr) return;
-                         if (auto report = base::decode_record<HostReport>(reply))
-                           self->round_.reports[host] = *std::move(report);
-                         if (--self->open_polls_ == 0 && !self->site_.engine.is_finished())
-                           self->decide();
-                       });
+    site_.requests().ask(id,
+                         runtime::Topic::poll,
+                         base::encode_record(request),
+                         2 * site_.timeout_ticks(),
+                         [weak = weak_from_this(), host = id](const Result<Bytes>& reply) {
+                           const auto self = weak.lock();
+                           if (self == nullptr) return;
+                           if (auto report = base::decode_record<HostReport>(reply))
+                             self->round_.reports[host] = *std::move(report);
+                           if (--self->open_polls_ == 0 && !self->site_.is_finished())
+                             self->decide();
+                         });
   }
 }
 
 void Coordinator::decide() {
-  round_.now = site_.now;
+  round_.now = site_.now();
   for (const auto& [id, listed] : planned_for_->hosts) {
-    if (site_.requests.can_reach(id)) round_.heard.insert(id);
+    if (site_.requests().can_reach(id)) round_.heard.insert(id);
   }
   survey_.take(*planned_for_, std::exchange(round_, {}));
-  Plan next = make_plan(*planned_for_, survey_, site_.rules);
+  Plan next = make_plan(*planned_for_, survey_, site_.rules());
   for (const auto& [group, host] : next.failed_targets)
-    survey_.hosts.at(host).failed_at[group] = site_.now;
+    survey_.hosts.at(host).failed_at[group] = site_.now();
   log_news(next);
   plan_ = std::move(next);
   commit(plan_.change);
@@ -77,20 +77,20 @@ void Coordinator::commit(const ListChange& change) {
   const Bytes command = base::encode_record(change);
   const auto group = site_.running(kHostListGroup);
   if (command.empty() || group == nullptr) {
-    next_round_ = site_.now + (plan_.orders.empty() ? site_.timeout_ticks : 1);
+    next_round_ = site_.now() + (plan_.orders.empty() ? site_.timeout_ticks() : 1);
     return;
   }
   const auto done = [weak = weak_from_this()](error_code failed, const ProposeResult&) {
     const auto self = weak.lock();
     if (self == nullptr) return;
     if (failed) self->plan_.orders.clear();
-    self->next_round_ = self->site_.now + (failed ? self->site_.timeout_ticks : 1);
+    self->next_round_ = self->site_.now() + (failed ? self->site_.timeout_ticks() : 1);
   };
-  group->propose(command, site_.manager.back_in_strand<error_code, ProposeResult>(done), term_);
+  group->propose(command, site_.back_in_strand<error_code, ProposeResult>(done), term_);
 }
 
 void Coordinator::log_news(const Plan& next) const {
-  LogSink& log = site_.engine.log_sink();
+  LogSink& log = site_.log();
   for (const auto& [host, is_dead] : next.change.dead) {
     if (!is_dead) continue;
     log.log(LogLevel::warn,

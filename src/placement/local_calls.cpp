@@ -22,13 +22,14 @@ LocalCalls::Done replying(runtime::HostRequests::Reply reply) {
 
 void LocalCalls::serve() {
   using Reply = runtime::HostRequests::Reply;
-  site_.requests.serve(runtime::Topic::propose, [this](NodeId, const Bytes& request, Reply reply) {
-    const auto call = base::decode_record<GroupCall>(request);
-    const auto inner = call ? decode_session_request(call->second) : call.error();
-    if (!inner) return reply(inner.error());
-    propose(call->first, inner->request, {}, replying(std::move(reply)));
-  });
-  site_.requests.serve(runtime::Topic::query, [this](NodeId, const Bytes& request, Reply reply) {
+  site_.requests().serve(
+      runtime::Topic::propose, [this](NodeId, const Bytes& request, Reply reply) {
+        const auto call = base::decode_record<GroupCall>(request);
+        const auto inner = call ? decode_session_request(call->second) : call.error();
+        if (!inner) return reply(inner.error());
+        propose(call->first, inner->request, {}, replying(std::move(reply)));
+      });
+  site_.requests().serve(runtime::Topic::query, [this](NodeId, const Bytes& request, Reply reply) {
     const auto call = base::decode_record<GroupCall>(request);
     call ? query(call->first, call->second, replying(std::move(reply))) : reply(call.error());
   });
@@ -72,7 +73,7 @@ void LocalCalls::propose(GroupId id,
   auto command = is_plain ? Bytes::copy_of(numbered->command.view())
                           : encode_session_request(request, clock->now());
   if (!command) return done({driver::code_of(command.error())});
-  auto answer = site_.manager.back_in_strand<error_code, ProposeResult>(
+  auto answer = site_.back_in_strand<error_code, ProposeResult>(
       [this, id, is_plain, done = std::move(done)](error_code failed,
                                                    const ProposeResult& applied) mutable {
         done({errc_of(failed),
@@ -106,7 +107,7 @@ void LocalCalls::query(GroupId id, const Bytes& query, Done done) {
   if (group == nullptr) return done({Errc::no_leader});
   const auto outcome = std::make_shared<Outcome>();
   const auto answer =
-      std::make_shared<detail::Completion<error_code>>(site_.manager.back_in_strand<error_code>(
+      std::make_shared<detail::Completion<error_code>>(site_.back_in_strand<error_code>(
           [this, id, outcome, done = std::move(done)](error_code failed) mutable {
             if (failed) return done({errc_of(failed)});
             outcome->leader = leader_of(id);

@@ -36,19 +36,19 @@ Placement& Placement::attach(runtime::GroupManager& host, Setup setup) {
 
 void Placement::start() {
   using Reply = runtime::HostRequests::Reply;
-  if (site_.engine.is_finished()) return;
+  if (site_.is_finished()) return;
   local_.serve();
   streams_.serve();
-  site_.requests.serve(
+  site_.requests().serve(
       Topic::poll, [this](NodeId, const Bytes& request, Reply reply) { reply(on_poll(request)); });
-  site_.requests.serve(Topic::host_list, [this](NodeId, const Bytes& request, Reply reply) {
+  site_.requests().serve(Topic::host_list, [this](NodeId, const Bytes& request, Reply reply) {
     const auto known = base::decode_record<EntryId>(request);
-    reply(known && *known < site_.list().version && !site_.is_impostor
+    reply(known && *known < site_.list().version && !site_.is_impostor()
               ? base::encode_record(site_.list())
               : Bytes());
   });
   site_.connect();
-  if (site_.setup.options.founders.empty() || site_.manager.is_stored(kHostListGroup)) start_list();
+  if (site_.setup().options.founders.empty() || site_.is_stored(kHostListGroup)) start_list();
 }
 
 /// The host refuses the order if it is no founder, or has passed its replica on.
@@ -57,22 +57,22 @@ void Placement::start_list() {
   if (groups.contains(kHostListGroup) &&
       std::ranges::count(groups.at(kHostListGroup).hosts, site_.id()) == 0)
     return;
-  std::vector<Member> founders = site_.setup.founding_hosts;
+  std::vector<Member> founders = site_.setup().founding_hosts;
   std::ranges::sort(founders, {}, &Member::id);
   founders.resize(std::min<std::size_t>(founders.size(), 5));
-  site_.manager.order(kHostListGroup,
-                      {ReplicaOptions{.founders = founders, .level = kHostListLevel}});
+  site_.order(kHostListGroup, {ReplicaOptions{.founders = founders, .level = kHostListLevel}});
 }
 
 // --- keeping in touch
 
 void Placement::tick() {
-  ++site_.now;
+  site_.tick();
   // Founders that an operator has named first listen, because the cluster may have a list already.
-  if (site_.now == 5 * site_.timeout_ticks && !site_.setup.options.founders.empty()) start_list();
+  if (site_.now() == 5 * site_.timeout_ticks() && !site_.setup().options.founders.empty())
+    start_list();
   router_.tick();
   streams_.tick();
-  const auto group = site_.is_stopping ? nullptr : site_.running(kHostListGroup);
+  const auto group = site_.is_stopping() ? nullptr : site_.running(kHostListGroup);
   if (group == nullptr || !group->replica().driver().leads()) {
     coordinator_.reset();
   } else if (const Term term = group->replica().driver().term();
@@ -80,24 +80,25 @@ void Placement::tick() {
     coordinator_ = std::make_shared<Coordinator>(site_, term);
   }
   if (coordinator_ != nullptr) coordinator_->tick();
-  if (site_.is_stopping || site_.is_impostor || site_.now % (site_.timeout_ticks / 2) != 0) return;
-  if (!polled_at_ || site_.now > *polled_at_ + 5 * site_.timeout_ticks) seek_list();
+  if (site_.is_stopping() || site_.is_impostor() || site_.now() % (site_.timeout_ticks() / 2) != 0)
+    return;
+  if (!polled_at_ || site_.now() > *polled_at_ + 5 * site_.timeout_ticks()) seek_list();
   if (site_.list().is_begun && !is_enlisting_) enlist();
 }
 
 Result<Bytes> Placement::on_poll(const Bytes& request) {
   const auto poll = base::decode_record<Poll>(request);
   if (!poll) return poll.error();
-  if (poll->store != StoreId{0} && poll->store != site_.self.member.store &&
-      !std::exchange(site_.is_impostor, true)) {
+  if (poll->store != StoreId{0} && poll->store != site_.self().member.store &&
+      site_.mark_impostor()) {
     const std::string advice =
         "the cluster knows this host with another data directory; put that back, or start with an "
         "empty one and --initial-join";
-    site_.engine.log_sink().log(LogLevel::error, "host_replaced", advice);
+    site_.log().log(LogLevel::error, "host_replaced", advice);
     publish({.waiting = {advice}});
   }
-  if (!site_.is_impostor) {
-    polled_at_ = site_.now;
+  if (!site_.is_impostor()) {
+    polled_at_ = site_.now();
     site_.adopt(poll->list);
     for (const Order& order : poll->orders)
       agent_.carry_out(order);
@@ -111,28 +112,28 @@ void Placement::seek_list() {
   publish({.waiting = {"no coordinator polls this host; it is joining or cut off, or the list of "
                        "hosts has no quorum"}});
   site_.read_list(Site::Freshness::local, [](bool) {});
-  std::vector<NodeId> hosts = site_.engine.hub().links().hosts();
-  std::erase_if(hosts, [this](NodeId host) { return !site_.requests.can_reach(host); });
+  std::vector<NodeId> hosts = site_.links().hosts();
+  std::erase_if(hosts, [this](NodeId host) { return !site_.requests().can_reach(host); });
   if (hosts.empty()) return;
-  site_.requests.ask(hosts[++searches_ % hosts.size()],
-                     Topic::host_list,
-                     base::encode_record(site_.list().version),
-                     site_.timeout_ticks,
-                     [this](const Result<Bytes>& reply) { site_.adopt(reply); });
+  site_.requests().ask(hosts[++searches_ % hosts.size()],
+                       Topic::host_list,
+                       base::encode_record(site_.list().version),
+                       site_.timeout_ticks(),
+                       [this](const Result<Bytes>& reply) { site_.adopt(reply); });
 }
 
 void Placement::enlist() {
   const HostList& list = site_.list();
   ListChange news;
   const auto own = list.hosts.find(site_.id());
-  if (own == list.hosts.end() || own->second.member.peer_urls != site_.self.member.peer_urls)
-    news.described = {site_.self};
-  for (const auto& [id, group] : site_.rules.first_groups) {
+  if (own == list.hosts.end() || own->second.member.peer_urls != site_.self().member.peer_urls)
+    news.described = {site_.self()};
+  for (const auto& [id, group] : site_.rules().first_groups) {
     if (!list.groups.contains(id)) news.added.try_emplace(id);
   }
   if (news.described.empty() && news.added.empty()) return;
   is_enlisting_ = true;
-  change(news, site_.manager.back_in_strand<Result<void>>([this](const Result<void>&) {
+  change(news, site_.back_in_strand<Result<void>>([this](const Result<void>&) {
     is_enlisting_ = false;
   }));
 }
@@ -143,7 +144,7 @@ void Placement::propose(GroupId group,
                         Bytes command,
                         const SessionClientOptions& options,
                         runtime::SessionRoute::Done done) {
-  site_.manager.in_strand(
+  site_.in_strand(
       [this, group, command = std::move(command), options, done = std::move(done)]() mutable {
         router_.propose(group, command, options, std::move(done));
       });
@@ -153,7 +154,7 @@ void Placement::query(GroupId group,
                       Bytes query,
                       std::chrono::milliseconds retry_for,
                       Router::Answer done) {
-  site_.manager.in_strand(
+  site_.in_strand(
       [this, group, query = std::move(query), retry_for, done = std::move(done)]() mutable {
         router_.query(group, query, retry_for, std::move(done));
       });
@@ -167,7 +168,7 @@ void Placement::change(const ListChange& change, detail::Completion<Result<void>
     router_.query(kHostListGroup,
                   {},
                   options.retry_for,
-                  site_.manager.back_in_strand<Result<Bytes>>(
+                  site_.back_in_strand<Result<Bytes>>(
                       [this, done = std::move(done)](const Result<Bytes>& list) mutable {
                         site_.adopt(list);
                         publish({shown_.leaders,
@@ -178,7 +179,7 @@ void Placement::change(const ListChange& change, detail::Completion<Result<void>
                       }));
   };
   const Bytes command = base::encode_record(change);
-  auto committed = site_.manager.back_in_strand<error_code, ProposeResult>(std::move(fetch_list));
+  auto committed = site_.back_in_strand<error_code, ProposeResult>(std::move(fetch_list));
   command.empty() ? committed({}, {})
                   : propose(kHostListGroup, command, options, std::move(committed));
 }
@@ -187,22 +188,22 @@ void Placement::change(const ListChange& change, detail::Completion<Result<void>
 void Placement::fetch(NodeId host,
                       StateRequest request,
                       std::function<void(NodeId, Result<StatePiece>)> done) {
-  site_.manager.in_strand([this, host, request, done = std::move(done)] {
-    if (site_.is_stopping) return done({}, Errc::stopped);
+  site_.in_strand([this, host, request, done = std::move(done)] {
+    if (site_.is_stopping()) return done({}, Errc::stopped);
     const NodeId asked = host == NodeId{0} ? router_.pick(request.group) : host;
-    site_.requests.ask(asked,
-                       Topic::state,
-                       base::encode_record(request),
-                       site_.ticks_in(std::chrono::hours(1)),
-                       [this, asked, request, done](const Result<Bytes>& reply) {
-                         if (!reply) router_.learn(request.group, asked, {Errc::no_leader});
-                         done(asked, base::decode_record<StatePiece>(reply));
-                       });
+    site_.requests().ask(asked,
+                         Topic::state,
+                         base::encode_record(request),
+                         site_.ticks_in(std::chrono::hours(1)),
+                         [this, asked, request, done](const Result<Bytes>& reply) {
+                           if (!reply) router_.learn(request.group, asked, {Errc::no_leader});
+                           done(asked, base::decode_record<StatePiece>(reply));
+                         });
   });
 }
 
 void Placement::locate(GroupId group, detail::Completion<Result<std::vector<Member>>> done) {
-  site_.manager.in_strand([this, group, done = std::move(done)]() mutable {
+  site_.in_strand([this, group, done = std::move(done)]() mutable {
     const HostList& list = site_.list();
     std::vector<Member> found;
     for (const NodeId host :
@@ -216,7 +217,7 @@ void Placement::locate(GroupId group, detail::Completion<Result<std::vector<Memb
       return each.id == router_.leader_of(group);
     });
     std::stable_partition(found.begin(), found.end(), [&](const Member& each) {
-      return site_.requests.can_reach(each.id);
+      return site_.requests().can_reach(each.id);
     });
     done(std::move(found));
   });
@@ -265,17 +266,17 @@ ClusterStatus Placement::status() const {
 
 /// The commands that are on their way to other hosts get an election timeout for their answers.
 bool Placement::stop() {
-  if (!std::exchange(site_.is_stopping, true)) stop_deadline_ = site_.now + site_.timeout_ticks;
+  if (site_.begin_stop()) stop_deadline_ = site_.now() + site_.timeout_ticks();
   coordinator_.reset();
   streams_.tick();
-  if (router_.has_calls() && site_.now < stop_deadline_) return false;
+  if (router_.has_calls() && site_.now() < stop_deadline_) return false;
   router_.close();
   return !streams_.is_reading();
 }
 
 void Placement::close() {
   streams_.close();
-  if (!std::exchange(site_.is_stopping, true)) router_.close();
+  if (site_.begin_stop()) router_.close();
 }
 
 }  // namespace raftkit::placement

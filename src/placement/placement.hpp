@@ -23,9 +23,7 @@ class Placement final : public runtime::HostLayer {
 
   Placement(runtime::GroupManager& host, Setup setup) : site_(host, std::move(setup)) {}
 
-  [[nodiscard]] const boost::asio::any_io_executor& executor() const {
-    return site_.engine.executor();
-  }
+  [[nodiscard]] const boost::asio::any_io_executor& executor() const { return site_.executor(); }
   void propose(GroupId group,
                Bytes command,
                const SessionClientOptions& options,

@@ -13,8 +13,7 @@ using runtime::SessionRoute;
 class Router::Route final : public SessionRoute {
  public:
   Route(Router& router, GroupId group)
-      : router_(std::shared_ptr<Router>(router.site_.manager.shared_from_this(), &router)),
-        group_(group) {}
+      : router_(std::shared_ptr<Router>(router.site_.keep_alive(), &router)), group_(group) {}
 
   [[nodiscard]] Result<std::uint32_t> version_of(const SessionRequest& /*request*/) const override {
     return 0U;  // The replica's host asks for it.
@@ -26,8 +25,8 @@ class Router::Route final : public SessionRoute {
   }
   [[nodiscard]] std::chrono::steady_clock::time_point now() const override {
     const auto router = router_.lock();
-    return std::chrono::steady_clock::time_point(
-        std::chrono::nanoseconds(router == nullptr ? 0 : router->site_.engine.now()));
+    return std::chrono::steady_clock::time_point(router == nullptr ? std::chrono::nanoseconds()
+                                                                   : router->site_.clock());
   }
   void after(const boost::asio::any_io_executor& /*strand*/,
              std::chrono::milliseconds pause,
@@ -48,20 +47,20 @@ class Router::Route final : public SessionRoute {
 /// The list may be out of date, or have no quorum, so after some failures any host gets its turn.
 NodeId Router::pick(GroupId group) {
   Way& way = ways_[group];
-  if (site_.now >= way.avoids_self_until && local_.usable(group) != nullptr) return site_.id();
-  if (site_.requests.can_reach(way.host)) return way.host;
+  if (site_.now() >= way.avoids_self_until && local_.usable(group) != nullptr) return site_.id();
+  if (site_.requests().can_reach(way.host)) return way.host;
   const auto listed = site_.list().groups.find(group);
   std::vector<NodeId> hosts =
       listed == site_.list().groups.end() ? std::vector<NodeId>() : listed->second.hosts;
-  const auto is_unreachable = [this](NodeId host) { return !site_.requests.can_reach(host); };
+  const auto is_unreachable = [this](NodeId host) { return !site_.requests().can_reach(host); };
   std::erase_if(hosts, is_unreachable);
   if (hosts.empty() || (way.failures > 2 * hosts.size() && way.failures % 2 == 0)) {
-    hosts = site_.engine.hub().links().hosts();
+    hosts = site_.links().hosts();
     hosts.push_back(site_.id());
     std::erase_if(hosts, is_unreachable);
   }
   const std::size_t turn =
-      way.failures > 2 * site_.rules.replicas ? way.failures / 2 : way.failures;
+      way.failures > 2 * site_.rules().replicas ? way.failures / 2 : way.failures;
   return way.host = hosts.empty() ? NodeId() : hosts[turn % hosts.size()];
 }
 
@@ -69,10 +68,10 @@ void Router::learn(GroupId group, NodeId host, const Outcome& outcome) {
   Way& way = ways_[group];
   if (outcome.error == Errc{} || outcome.is_final) {
     way.failures = 0;
-    way.host = site_.requests.can_reach(outcome.leader) ? outcome.leader : host;
+    way.host = site_.requests().can_reach(outcome.leader) ? outcome.leader : host;
     return;
   }
-  if (host == site_.id()) way.avoids_self_until = site_.now + 5 * site_.timeout_ticks;
+  if (host == site_.id()) way.avoids_self_until = site_.now() + 5 * site_.timeout_ticks();
   if (host != way.host) return;  // Another call has moved on already.
   way.host = {};
   ++way.failures;
@@ -88,16 +87,16 @@ NodeId Router::leader_of(GroupId group) const {
 bool Router::is_unknown(GroupId group) const {
   const HostList& list = site_.list();
   return list.is_begun && !list.groups.contains(group) &&
-         !site_.rules.first_groups.contains(group) && group != kHostListGroup &&
-         !site_.manager.is_stored(group);
+         !site_.rules().first_groups.contains(group) && group != kHostListGroup &&
+         !site_.is_stored(group);
 }
 
 Result<Bytes> Router::admit(GroupId group, const Bytes& bytes) {
   constexpr std::size_t bytes_per_call = 1'024;
-  if (site_.is_stopping) return Errc::stopped;
-  if (site_.is_impostor) return Errc::store_mismatch;
+  if (site_.is_stopping()) return Errc::stopped;
+  if (site_.is_impostor()) return Errc::store_mismatch;
   if (is_unknown(group)) return Errc::not_found;
-  if (*held_bytes_ >= site_.manager.options().max_held_bytes) return Errc::overloaded;
+  if (*held_bytes_ >= site_.max_held_bytes()) return Errc::overloaded;
   *held_bytes_ += bytes.size() + bytes_per_call;
   const std::shared_ptr<const void> owner(
       this, [held = held_bytes_, bytes](const void*) { *held -= bytes.size() + bytes_per_call; });
@@ -113,7 +112,7 @@ void Router::propose(GroupId group,
   auto& session = ways_[group].session;
   if (session == nullptr) {
     runtime::SessionLink link{
-        site_.engine.executor(), site_.engine.strand(), std::make_shared<Route>(*this, group)};
+        site_.executor(), site_.strand(), std::make_shared<Route>(*this, group)};
     session = std::make_shared<runtime::SessionCommands>(
         std::make_shared<runtime::SessionLink>(link), options, SessionId{0}, room_);
   }
@@ -152,7 +151,7 @@ void Router::query(GroupId group,
   auto admitted = admit(group, query);
   if (!admitted) return done(admitted.error());
   attempt_query(
-      {group, *std::move(admitted)}, site_.now + site_.ticks_in(retry_for), std::move(done));
+      {group, *std::move(admitted)}, site_.now() + site_.ticks_in(retry_for), std::move(done));
 }
 
 void Router::attempt_query(const GroupCall& call, std::uint64_t deadline, Answer done) {
@@ -164,7 +163,7 @@ void Router::attempt_query(const GroupCall& call, std::uint64_t deadline, Answer
         learn(call.first, host, outcome);
         if (outcome.error == Errc{}) return done(outcome.result);
         if (outcome.is_final) return done(Error(outcome.error, std::string(outcome.result.view())));
-        if (site_.now >= deadline)
+        if (site_.now() >= deadline)
           return done(outcome.error == Errc::commit_unknown ? Errc::timed_out : outcome.error);
         after(0, [this, call, deadline, done = std::move(done)]() mutable {
           attempt_query(call, deadline, std::move(done));
@@ -177,14 +176,14 @@ void Router::attempt_query(const GroupCall& call, std::uint64_t deadline, Answer
 /// The other host answers within its own request_timeout, so this one only covers a lost reply.
 void Router::ask(NodeId host, runtime::Topic topic, const GroupCall& call, LocalCalls::Done done) {
   constexpr std::size_t envelope_bytes = 1'024;
-  const std::size_t limit = site_.engine.max_message_bytes();
+  const std::size_t limit = site_.max_message_bytes();
   if (limit > 0 && call.second.size() + envelope_bytes > limit)
     return done({.error = Errc::command_too_large, .is_final = true});
-  site_.requests.ask(
+  site_.requests().ask(
       host,
       topic,
       base::encode_record(call),
-      site_.ticks_in(std::chrono::seconds(5)) + 4 * site_.timeout_ticks,
+      site_.ticks_in(std::chrono::seconds(5)) + 4 * site_.timeout_ticks(),
       [topic, done = std::move(done)](const Result<Bytes>& reply) mutable {
         auto outcome = base::decode_record<Outcome>(reply);
         if (outcome) return done(*std::move(outcome));
@@ -198,11 +197,11 @@ void Router::ask(NodeId host, runtime::Topic topic, const GroupCall& call, Local
 
 void Router::after(std::uint64_t ticks, base::UniqueFunction<void()> then) {
   if (is_closed_) return then();
-  timers_.emplace(site_.now + ticks + 1, std::move(then));
+  timers_.emplace(site_.now() + ticks + 1, std::move(then));
 }
 
 void Router::tick() {
-  while (!timers_.empty() && (is_closed_ || timers_.begin()->first <= site_.now)) {
+  while (!timers_.empty() && (is_closed_ || timers_.begin()->first <= site_.now())) {
     auto then = std::move(timers_.begin()->second);
     timers_.erase(timers_.begin());
     then();

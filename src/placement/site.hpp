@@ -1,4 +1,4 @@
-// What all parts of the placement on one host share.
+// The port through which the placement uses its host, and the list of hosts as known there.
 #pragma once
 
 #include <chrono>
@@ -18,10 +18,55 @@ struct Setup {
   bool balances_leaders = true;
 };
 
-/// Owner: the engine's strand.
+/// No other part of the placement sees the engine, the hub or the manager of groups. Owner: the
+/// engine's strand, unless a method says otherwise.
 class Site {
  public:
   Site(runtime::GroupManager& host, Setup given);
+
+  // --- what never changes
+
+  [[nodiscard]] const Setup& setup() const { return setup_; }
+  [[nodiscard]] const ListedHost& self() const { return self_; }
+  [[nodiscard]] NodeId id() const { return self_.member.id; }
+  [[nodiscard]] const Rules& rules() const { return rules_; }
+  [[nodiscard]] std::size_t max_held_bytes() const { return manager_.options().max_held_bytes; }
+  [[nodiscard]] LogSink& log() const { return engine_.log_sink(); }
+
+  // --- time and life
+
+  void tick() { ++now_; }
+  [[nodiscard]] std::uint64_t now() const { return now_; }  ///< in ticks
+  [[nodiscard]] std::chrono::nanoseconds clock() const {
+    return std::chrono::nanoseconds(engine_.now());
+  }
+  /// Returns the election timeout.
+  [[nodiscard]] std::uint64_t timeout_ticks() const {
+    return engine_.options().hub.election_timeout_ticks;
+  }
+  [[nodiscard]] std::uint64_t ticks_in(std::chrono::nanoseconds time) const;
+  [[nodiscard]] std::uint64_t draw_number() { return engine_.draw_number(); }
+  /// These two return whether that is news.
+  bool begin_stop() { return !std::exchange(is_stopping_, true); }
+  bool mark_impostor() { return !std::exchange(is_impostor_, true); }
+  [[nodiscard]] bool is_stopping() const { return is_stopping_; }
+  [[nodiscard]] bool is_finished() const { return engine_.is_finished(); }
+  /// Returns whether the list has this host's ID with another data directory.
+  [[nodiscard]] bool is_impostor() const { return is_impostor_; }
+
+  // --- threads; any thread may call these
+
+  [[nodiscard]] const boost::asio::any_io_executor& executor() const { return engine_.executor(); }
+  [[nodiscard]] boost::asio::any_io_executor strand() const { return engine_.strand(); }
+  /// Returns an owner of the host, and so of the placement.
+  [[nodiscard]] std::shared_ptr<void> keep_alive() const { return manager_.shared_from_this(); }
+  void in_strand(runtime::Engine::Work work) { manager_.in_strand(std::move(work)); }
+  template <class... Values, class Handler>
+  [[nodiscard]] detail::Completion<Values...> back_in_strand(Handler handler) {
+    return manager_.back_in_strand<Values...>(std::move(handler));
+  }
+
+  // --- the other hosts
 
   [[nodiscard]] const HostList& list() const { return *list_; }
   [[nodiscard]] const HostListPtr& shared_list() const { return list_; }
@@ -31,26 +76,39 @@ class Site {
   enum class Freshness : std::uint8_t { local, linearizable };
   void read_list(Freshness freshness, const std::function<void(bool)>& done);
   void connect();
+  [[nodiscard]] runtime::HostRequests& requests() { return engine_.host_requests(); }
+  [[nodiscard]] const hub::Links& links() const { return engine_.hub().links(); }
+  [[nodiscard]] std::size_t max_message_bytes() const { return engine_.max_message_bytes(); }
+
+  // --- this host's replicas
 
   /// Returns the group's replica if it runs here, and otherwise null.
   [[nodiscard]] std::shared_ptr<runtime::Group> running(GroupId group) const;
-  [[nodiscard]] std::uint64_t ticks_in(std::chrono::nanoseconds time) const;
-  [[nodiscard]] NodeId id() const { return self.member.id; }
-
-  runtime::GroupManager& manager;
-  runtime::Engine& engine;
-  runtime::HostRequests& requests;
-  const Setup setup;
-  const ListedHost self;
-  const std::uint64_t timeout_ticks;  ///< the election timeout
-  const Rules rules;
-  std::uint64_t now = 0;  ///< in ticks
-  bool is_stopping = false;
-  bool is_impostor = false;  ///< The list has this host's ID with another data directory.
+  /// The host keeps the replica's state machine for as long as the result exists.
+  [[nodiscard]] std::shared_ptr<Node> borrow(GroupId group) const { return manager_.find(group); }
+  [[nodiscard]] const hub::Catalog& catalog() const { return engine_.hub().catalog(); }
+  [[nodiscard]] bool is_stored(GroupId group) const { return manager_.is_stored(group); }
+  [[nodiscard]] std::size_t failed_replicas() const { return manager_.status().failed.size(); }
+  void order(GroupId group, runtime::ReplicaOwner::Order order) {
+    manager_.order(group, std::move(order));
+  }
+  /// Runs work that may block on one of the host's threads.
+  template <class Work>
+  void in_background(Work work) {
+    engine_.apply_pool().write(std::move(work));
+  }
 
  private:
   [[nodiscard]] Rules make_rules() const;
 
+  runtime::GroupManager& manager_;
+  runtime::Engine& engine_;
+  const Setup setup_;
+  const ListedHost self_;
+  const Rules rules_;
+  std::uint64_t now_ = 0;
+  bool is_stopping_ = false;
+  bool is_impostor_ = false;
   HostListPtr list_ = std::make_shared<const HostList>();
   std::vector<PeerAddress> linked_;
 };

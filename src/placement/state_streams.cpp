@@ -5,9 +5,9 @@
 namespace raftkit::placement {
 
 void StateStreams::serve() {
-  site_.requests.serve(runtime::Topic::state, [this](NodeId, const Bytes& bytes, Reply reply) {
+  site_.requests().serve(runtime::Topic::state, [this](NodeId, const Bytes& bytes, Reply reply) {
     const auto request = base::decode_record<StateRequest>(bytes);
-    if (!request || site_.is_stopping) return reply(request ? Errc::stopped : Errc::malformed);
+    if (!request || site_.is_stopping()) return reply(request ? Errc::stopped : Errc::malformed);
     if (request->stream == 0) return open(request->group, std::move(reply));
     const auto found = streams_.find(request->stream);
     if (found == streams_.end() || found->second.reply) return reply(Errc::not_found);
@@ -20,20 +20,20 @@ void StateStreams::serve() {
 void StateStreams::open(GroupId id, Reply reply) {
   constexpr std::size_t most_streams = 8;
   const auto group = local_.usable(id);
-  const auto node = site_.manager.find(id);
+  const auto node = site_.borrow(id);
   if (group == nullptr || node == nullptr) return reply(Errc::no_leader);
   if (streams_.size() >= most_streams) return reply(Errc::overloaded);
-  const std::uint64_t number = site_.engine.draw_number() | 1U;
+  const std::uint64_t number = site_.draw_number() | 1U;
   streams_[number] = {.node = node, .reply = std::move(reply)};
   ++jobs_;
   const auto captured = [this, number](error_code failed, std::unique_ptr<SnapshotSource> source) {
-    if (failed || site_.engine.is_finished()) return end_step(number, Error(failed));
+    if (failed || site_.is_finished()) return end_step(number, Error(failed));
     streams_.at(number).source = std::move(source);
     read(number, streams_.at(number));
   };
   group->ask([&asked = *group,
-              done = site_.manager.back_in_strand<error_code, std::unique_ptr<SnapshotSource>>(
-                  captured)](driver::Driver& own) mutable {
+              done = site_.back_in_strand<error_code, std::unique_ptr<SnapshotSource>>(captured)](
+                 driver::Driver& own) mutable {
     own.read_index([&asked, done = std::move(done)](error_code failed, Index) mutable {
       failed ? done(failed, nullptr) : asked.capture(std::move(done));
     });
@@ -41,7 +41,7 @@ void StateStreams::open(GroupId id, Reply reply) {
 }
 
 void StateStreams::read(std::uint64_t id, Stream& stream) {
-  site_.engine.apply_pool().write([this, id, &source = stream.source] {
+  site_.in_background([this, id, &source = stream.source] {
     const auto piece = base::no_throw(Errc::state_machine_failed, [&]() -> Result<StatePiece> {
       std::vector<std::byte> buffer(std::size_t{1} << 20);
       const auto count = source->read(buffer);
@@ -51,15 +51,15 @@ void StateStreams::read(std::uint64_t id, Stream& stream) {
           id, meta.last, meta.membership->level, Bytes::copy_of(std::span(buffer).first(*count))};
     });
     if (!piece || piece->content.empty()) source.reset();
-    site_.manager.in_strand([this, id, piece] { end_step(id, piece); });
+    site_.in_strand([this, id, piece] { end_step(id, piece); });
   });
 }
 
 void StateStreams::end_step(std::uint64_t id, const Result<StatePiece>& piece) {
-  if (site_.engine.is_finished()) return;
+  if (site_.is_finished()) return;
   --jobs_;
   Stream& stream = streams_.at(id);
-  stream.used_at = site_.now;
+  stream.used_at = site_.now();
   Reply reply = std::move(stream.reply);
   if (stream.source == nullptr) streams_.erase(id);
   piece ? reply(base::encode_record(*piece)) : reply(piece.error());
@@ -68,13 +68,13 @@ void StateStreams::end_step(std::uint64_t id, const Result<StatePiece>& piece) {
 void StateStreams::tick() {
   for (auto& [id, stream] : streams_) {
     if (stream.reply ||
-        (!site_.is_stopping && site_.now < stream.used_at + 60 * site_.timeout_ticks))
+        (!site_.is_stopping() && site_.now() < stream.used_at + 60 * site_.timeout_ticks()))
       continue;
     stream.reply = [](const Result<Bytes>&) {};
     ++jobs_;
-    site_.engine.apply_pool().write([this, number = id, &source = stream.source] {
+    site_.in_background([this, number = id, &source = stream.source] {
       source.reset();
-      site_.manager.in_strand([this, number] { end_step(number, Errc::stopped); });
+      site_.in_strand([this, number] { end_step(number, Errc::stopped); });
     });
   }
 }
