@@ -1,7 +1,5 @@
 #include "runtime/host_requests.hpp"
 
-#include <vector>
-
 #include "raftkit/host_types.hpp"
 
 #include "runtime/engine.hpp"
@@ -37,7 +35,7 @@ void HostRequests::ask(
   // The epoch keeps a reply to the previous process from matching.
   const std::uint64_t id = ((engine_.options().hub.epoch + ++count_) << 8U & ~kMarkBits) |
                            static_cast<std::uint8_t>(topic);
-  pending_.emplace(id, Pending{host, now_ + timeout_ticks + 1, std::move(done)});
+  pending_.add(host, id, timeout_ticks, std::move(done));
   if (is_self(host)) return on_request(host, id, request);
   const auto sent = uses_group_0(host) ? engine_.send_reply({}, host, id | kRequestMark, request)
                                        : engine_.send_request(kHostListGroup, host, id, request);
@@ -57,14 +55,6 @@ void HostRequests::on_request(NodeId from, std::uint64_t id, const Bytes& reques
   handler == handlers_.end() ? reply(Errc::not_supported) : handler->second(from, request, reply);
 }
 
-void HostRequests::on_reply(NodeId from, std::uint64_t id, Result<Bytes> reply) {
-  const auto found = pending_.find(id);
-  if (found == pending_.end() || found->second.host != from) return;
-  Reply done = std::move(found->second.done);
-  pending_.erase(found);
-  done(std::move(reply));
-}
-
 bool HostRequests::maybe_take(NodeId from, std::uint64_t id, const Result<Bytes>& reply) {
   if (id < kRequestMark) return false;
   if (id >= kReplyMark) {
@@ -75,29 +65,14 @@ bool HostRequests::maybe_take(NodeId from, std::uint64_t id, const Result<Bytes>
   return true;
 }
 
-void HostRequests::on_lost(NodeId host) {
-  fail_if(Errc::peer_unreachable, [host](const Pending& each) { return each.host == host; });
-}
-
 void HostRequests::tick() {
-  ++now_;
-  fail_if(Errc::timed_out,
-          [this](const Pending& each) { return each.deadline <= now_ || !can_reach(each.host); });
+  pending_.tick([this](NodeId host) { return !can_reach(host); });
 }
 
 void HostRequests::stop() {
   is_stopped_ = true;
   handlers_.clear();
-  fail_if(Errc::stopped, [](const Pending&) { return true; });
-}
-
-void HostRequests::fail_if(Errc why, const std::function<bool(const Pending&)>& is_over) {
-  std::vector<std::pair<NodeId, std::uint64_t>> over;
-  for (const auto& [id, each] : pending_) {
-    if (is_over(each)) over.emplace_back(each.host, id);
-  }
-  for (const auto& [host, id] : over)
-    on_reply(host, id, why);
+  pending_.fail_if(Errc::stopped, [](NodeId) { return true; });
 }
 
 }  // namespace raftkit::runtime

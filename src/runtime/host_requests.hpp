@@ -7,7 +7,7 @@
 
 #include "raftkit/transport.hpp"
 
-#include "base/unique_function.hpp"
+#include "runtime/pending_requests.hpp"
 
 namespace raftkit::runtime {
 
@@ -30,7 +30,7 @@ enum class Topic : std::uint8_t {
 /// engine's strand, on which all functions are called too.
 class HostRequests {
  public:
-  using Reply = base::UniqueFunction<void(Result<Bytes>)>;
+  using Reply = PendingRequests::Reply;
   using Handler = std::function<void(NodeId from, const Bytes& request, Reply reply)>;
 
   explicit HostRequests(Engine& engine) : engine_(engine) {}
@@ -42,29 +42,23 @@ class HostRequests {
   [[nodiscard]] bool can_reach(NodeId host) const;
 
   void on_request(NodeId from, std::uint64_t id, const Bytes& request);
-  void on_reply(NodeId from, std::uint64_t id, Result<Bytes> reply);
+  void on_reply(NodeId from, std::uint64_t id, Result<Bytes> reply) {
+    pending_.end(from, id, std::move(reply));
+  }
   /// Returns false for a reply of group 0 that is the application's.
   [[nodiscard]] bool maybe_take(NodeId from, std::uint64_t id, const Result<Bytes>& reply);
-  void on_lost(NodeId host);
+  void on_lost(NodeId host) { pending_.fail(host, Errc::peer_unreachable); }
   void tick();
   void stop();
 
  private:
-  struct Pending {
-    NodeId host;
-    std::uint64_t deadline = 0;
-    Reply done;
-  };
-
-  void fail_if(Errc why, const std::function<bool(const Pending&)>& is_over);
   [[nodiscard]] bool uses_group_0(NodeId host) const;
   [[nodiscard]] bool is_self(NodeId host) const;
 
   Engine& engine_;
   std::map<Topic, Handler> handlers_;
-  std::map<std::uint64_t, Pending> pending_;
+  PendingRequests pending_;
   std::uint64_t count_ = 0;
-  std::uint64_t now_ = 0;  // in ticks
   bool is_stopped_ = false;
 };
 

@@ -4,13 +4,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 
 #include "raftkit/detail/completion.hpp"
 #include "raftkit/request_transport.hpp"
 #include "raftkit/transport.hpp"
 
 #include "runtime/answers.hpp"
+#include "runtime/pending_requests.hpp"
 
 namespace raftkit::runtime {
 
@@ -41,7 +41,9 @@ class Requests final : public RequestHandler {
   /// Implements Node::async_request().
   void ask(NodeId to, Bytes request, Done done);
   /// One heartbeat interval has passed.
-  void tick();
+  void tick() {
+    pending_.tick([](NodeId) { return false; });
+  }
   [[nodiscard]] bool has_pending() const { return !pending_.empty(); }
   /// Handles a report about the connection that carries requests.
   void on_peer(const PeerReport& report);
@@ -53,28 +55,21 @@ class Requests final : public RequestHandler {
   void when_drained(std::function<void()> done) { answers_.when_drained(std::move(done)); }
 
   void on_request(NodeId from, std::uint64_t id, Bytes request) override;
-  void on_reply(NodeId from, std::uint64_t id, Result<Bytes> reply) override;
-  void on_lost(NodeId peer) override { fail(peer, Errc::peer_unreachable); }
+  void on_reply(NodeId from, std::uint64_t id, Result<Bytes> reply) override {
+    pending_.end(from, id, std::move(reply));
+  }
+  void on_lost(NodeId peer) override { pending_.fail(peer, Errc::peer_unreachable); }
 
  private:
-  struct Pending {
-    std::uint64_t deadline = 0;  ///< a number of ticks
-    Done done;
-  };
-  /// Ordered by ID, and therefore also by deadline.
-  using PendingOfPeer = std::map<std::uint64_t, Pending>;
-
   [[nodiscard]] Result<void> send(NodeId to, std::uint64_t id, Bytes request);
   void reply(NodeId to, std::uint64_t id, Result<Bytes> reply);
-  void fail(NodeId peer, Errc why);
 
   RequestOptions options_;
   Answers answers_;
   RequestTransport* transport_ = nullptr;  ///< null if the transport carries no requests
   bool is_stopped_ = false;
-  std::uint64_t ticks_ = 0;
   std::uint64_t next_id_;
-  std::map<NodeId, PendingOfPeer> pending_;
+  PendingRequests pending_;
 };
 
 }  // namespace raftkit::runtime
