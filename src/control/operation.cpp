@@ -116,7 +116,7 @@ Operation::Outcome Operation::show_status() {
 Operation::Outcome Operation::wait() {
   for (std::string reason; !(reason = reason_to_wait(view_)).empty();) {
     progress_(reason);
-    if (!runtime::sleep_unless(stop_, std::chrono::milliseconds(500))) return Errc::stopped;
+    if (!detail::sleep_unless(stop_, std::chrono::milliseconds(500))) return Errc::stopped;
     if (auto seen = look(); !seen) return std::move(seen).error();
   }
   return show_status();

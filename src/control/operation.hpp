@@ -4,12 +4,12 @@
 #include <functional>
 
 #include "raftkit/call_limits.hpp"
+#include "raftkit/detail/awaited.hpp"
 
 #include "control/explain.hpp"
 #include "control/protocol.hpp"
 #include "control/show.hpp"
 #include "control/target.hpp"
-#include "runtime/awaited.hpp"
 
 namespace raftkit::control {
 
@@ -98,7 +98,7 @@ class Operation {
   /// Calls `start` with a completion token for node_, and waits.
   template <class T = void, class Start>
   [[nodiscard]] Result<T> call(const Start& start) const {
-    const runtime::Awaited<T> awaited;
+    const detail::Awaited<T> awaited;
     start(with_limits({.stop = stop_}, awaited));
     auto result = awaited.wait(stop_);
     if (result || !result.error().detail().empty()) return result;

@@ -12,7 +12,7 @@ Operation::Outcome Operation::at_working_replica(Function function) {
   for (int looks = 0; looks < looks_for_an_election; ++looks) {
     const GroupView& seen = view_.groups[group()];
     if (seen.replicas.contains(seen.leader) || !seen.has_quorum() || !is("move-leader")) break;
-    if (!runtime::sleep_unless(stop_, std::chrono::milliseconds(250)) || !look())
+    if (!detail::sleep_unless(stop_, std::chrono::milliseconds(250)) || !look())
       return Errc::stopped;
   }
   if (const NodeId host = choose_host(); host != view_.self && progress_) return forward(host);
@@ -37,7 +37,7 @@ NodeId Operation::choose_host() const {
 }
 
 Operation::Outcome Operation::forward(NodeId host) const {
-  const runtime::Awaited<Bytes> answer;
+  const detail::Awaited<Bytes> answer;
   target_.engine->in_strand(
       {nullptr, [engine = target_.engine, host, answer, request = base::encode_record(request_)] {
          const auto ticks = static_cast<std::uint64_t>(std::chrono::days(1) /

@@ -19,7 +19,7 @@ Result<void> Operation::order(GroupId id, std::optional<ReplicaOptions> start) c
   if (!target_.host->owns_replicas())
     return Error(Errc::not_supported,
                  "this program starts and erases its replicas itself, so only it can do that");
-  const runtime::Awaited<void> ended;
+  const detail::Awaited<void> ended;
   target_.host->order(id, {std::move(start), {ended, target_.engine->executor()}});
   return ended.wait(stop_);
 }
@@ -132,7 +132,7 @@ Operation::Outcome Operation::unretire() {
 }
 
 Result<void> Operation::await_empty(NodeId host) const {
-  while (runtime::sleep_unless(stop_, std::chrono::milliseconds(500))) {
+  while (detail::sleep_unless(stop_, std::chrono::milliseconds(500))) {
     const ClusterStatus status = target_.cluster->status();
     const auto own =
         std::ranges::find(status.hosts, host, [](const auto& each) { return each.member.id; });

@@ -1,7 +1,8 @@
 #include "control/target.hpp"
 
+#include "raftkit/detail/awaited.hpp"
+
 #include "base/records.hpp"
-#include "runtime/awaited.hpp"
 
 namespace raftkit::control {
 
@@ -76,7 +77,7 @@ void add_host_status(HostReport& report, const HostStatus& status) {
 
 template <class T, class Work>
 Result<T> on_strand(runtime::Engine& engine, const std::stop_token& stop, Work work) {
-  const runtime::Awaited<T> result;
+  const detail::Awaited<T> result;
   engine.in_strand({nullptr, [&engine, result, work] {
                       result(engine.is_finished() ? Result<T>(Errc::stopped) : work());
                     }});
@@ -113,7 +114,7 @@ Result<HostReport> Target::fetch_report(const std::stop_token& stop) const {
 }
 
 Result<ClusterView> Target::survey(const std::stop_token& stop) const {
-  using Asked = std::map<NodeId, runtime::Awaited<Bytes>>;
+  using Asked = std::map<NodeId, detail::Awaited<Bytes>>;
   const auto asked = on_strand<Asked>(*engine, stop, [own = engine] {
     const auto ticks =
         static_cast<std::uint64_t>(kPeerPatience / own->options().heartbeat_interval);

@@ -5,10 +5,10 @@
 
 #include "raftkit/crc32c.hpp"
 #include "raftkit/detail/answer.hpp"
+#include "raftkit/detail/awaited.hpp"
 
 #include "config/digest.hpp"
 #include "placement/placement.hpp"
-#include "runtime/awaited.hpp"
 
 namespace raftkit::placement {
 
@@ -62,7 +62,7 @@ class FetchedState final : public SnapshotSource {
   void fetch() {
     offset_ = 0;
     using Fetched = std::pair<NodeId, Result<StatePiece>>;
-    const runtime::Awaited<Fetched> fetched;
+    const detail::Awaited<Fetched> fetched;
     cluster_.fetch(
         host_, {group_, piece_->stream}, [fetched](NodeId asked, Result<StatePiece> piece) {
           fetched(Fetched(asked, std::move(piece)));
@@ -95,8 +95,7 @@ Result<BackupInfo> back_up_group(Placement& cluster,
     auto written = write_backup(state, path, options);
     if (written || !state.may_retry() || attempt == most_attempts) return written;
     // The group may be electing a leader.
-    if (!runtime::sleep_unless(stop, attempt * std::chrono::milliseconds(100)))
-      return Errc::stopped;
+    if (!detail::sleep_unless(stop, attempt * std::chrono::milliseconds(100))) return Errc::stopped;
   }
 }
 
@@ -207,7 +206,7 @@ Result<void> back_up_cluster(Placement& cluster,
                              const std::stop_token& stop) {
   storage::Disk& disk = options.disk == nullptr ? storage::posix_disk() : *options.disk;
   // The list must be the newest one, or a group could be left out.
-  const runtime::Awaited<void> listed;
+  const detail::Awaited<void> listed;
   cluster.change({}, {listed, cluster.executor()});
   auto done = listed.wait(stop);
   if (!done && done.error() == Errc::commit_unknown)

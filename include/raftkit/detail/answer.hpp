@@ -1,13 +1,12 @@
 // Turns a call with a callback into one that blocks.
 #pragma once
 
-#include <condition_variable>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <utility>
 
+#include "raftkit/detail/awaited.hpp"
 #include "raftkit/result.hpp"
 #include "raftkit/types.hpp"
 
@@ -50,18 +49,9 @@ void answer_to(const Callee& /*callee*/, Done done, const Start& start) {
 template <class T, class Start>
 Result<T> answer_to(const Callee& callee, Wait /*done*/, const Start& start) {
   if (auto allowed = callee.check_may_block(); !allowed) return std::move(allowed).error();
-  std::mutex mutex;  // guards result
-  std::optional<Result<T>> result;
-  std::condition_variable is_given;
-  start(Answer<T>{[&](Result<T> given) {
-    const std::lock_guard lock(mutex);
-    result.emplace(std::move(given));
-    is_given.notify_one();
-  }});
-  std::unique_lock lock(mutex);
-  while (!result)
-    is_given.wait(lock);
-  return *std::move(result);
+  const Awaited<T> awaited;
+  start(Answer<T>{awaited});
+  return awaited.wait({});
 }
 
 }  // namespace raftkit::detail

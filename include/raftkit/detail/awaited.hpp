@@ -11,7 +11,7 @@
 
 #include "raftkit/result.hpp"
 
-namespace raftkit::runtime {
+namespace raftkit::detail {
 
 /// The waiter can give up, because the application may have stopped the executor that would answer.
 /// Copies share the result. Thread-safe.
@@ -53,4 +53,4 @@ class Awaited {
   return Awaited<void>().wait(stop, time).error() == Errc::timed_out;
 }
 
-}  // namespace raftkit::runtime
+}  // namespace raftkit::detail
