@@ -59,7 +59,7 @@ def a_removal_asks_first_and_is_logged(machines: Machines) -> None:
         assert learner in machines.ctl("m1", "members").stdout
         os.write(keyboard, typed)
         assert machines.ctl("m1", "remove", learner, stdin=terminal).returncode == status
-    assert f"remove {learner}" in machines.log("m1") and f"user {os.geteuid()}, process" in machines.log("m1")
+    assert f"remove {learner}" in machines.log(1) and f"user {os.geteuid()}, process" in machines.log(1)
     assert "needs no recovery" in machines.ctl("m1", "recover", "--yes").stderr
 
 
@@ -69,7 +69,7 @@ def a_backup_replaces_no_file_unasked(machines: Machines) -> None:
 
 
 def the_status_works_beside_a_frozen_member_and_too_many_commands(machines: Machines) -> None:
-    machines.running["m2"].send_signal(signal.SIGSTOP)
+    machines.process("m2").send_signal(signal.SIGSTOP)
     until(lambda: fetch(machines.page("m1") + "/readyz")[0] == 503, "m1 is not ready")
     assert fetch(machines.page("m1") + "/livez")[0] == 200
     waiting = [connect(socket_name(machines), b"\x06\0\0\0\x0a\x04wait") for _ in range(8)]
@@ -77,9 +77,9 @@ def the_status_works_beside_a_frozen_member_and_too_many_commands(machines: Mach
     assert "! m2 " in machines.ctl("m1").stdout
     waiting.pop().close()
     until(lambda: machines.ctl("m1", "release-level").returncode == 0, "a client that leaves frees its place")
-    machines.running["m1"].terminate()
-    assert machines.running["m1"].wait(PATIENCE) == 0
-    machines.running["m2"].send_signal(signal.SIGCONT)
+    machines.process("m1").terminate()
+    assert machines.process("m1").wait(PATIENCE) == 0
+    machines.process("m2").send_signal(signal.SIGCONT)
 
 
 def a_member_without_its_socket_serves_the_page_over_tls(machines: Machines) -> None:
@@ -94,7 +94,7 @@ def a_member_without_its_socket_serves_the_page_over_tls(machines: Machines) -> 
     assert fetch(page, client)[0] == 0
     client.load_cert_chain(certificate, key)
     until(lambda: "raftkit_raft_has_leader 1" in fetch(page + "/metrics", client)[1], "m1 has a leader")
-    assert "raftkit-ctl cannot reach this member" in machines.log("m1")
+    assert "raftkit-ctl cannot reach this member" in machines.log(1)
 
 
 def main() -> None:

@@ -29,10 +29,10 @@ def main() -> None:
 
         lease = ["etcdctl", f"--endpoints={machines.page('m1')}", "--dial-timeout=60s", "--command-timeout=60s", "lease"]
         renewed = [subprocess.check_output([*lease, "grant", "5"], text=True).split()[1] for _ in range(2)][1]
-        machines.running["m1"].send_signal(signal.SIGSTOP)
+        machines.process("m1").send_signal(signal.SIGSTOP)
         renewal = subprocess.Popen([*lease, "keep-alive", "--once", renewed])
         time.sleep(6)
-        machines.running["m1"].send_signal(signal.SIGCONT)
+        machines.process("m1").send_signal(signal.SIGCONT)
         assert renewal.wait(PATIENCE) == 0, "the renewal that has waited keeps its lease"
         until(lambda: b"found 0" in subprocess.check_output([*lease, "list"]), "leases without renewals still expire")
 

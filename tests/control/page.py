@@ -44,7 +44,7 @@ def watch(machines: Machines, session: str) -> None:
     for name in re.findall(r"raftkit_raft_\w+", (ROOT / "docs/alerts.yml").read_text()):
         assert f"# TYPE {name} " in fetch(machines.page("h1") + "/metrics")[1], name
 
-    machines.kill("h5")
+    machines.kill(5)
     shows(".host.down", "h5")
     shows("#problems", "h5 is unreachable")
     shows("#moves", "h5 \u2192 h2")
@@ -55,7 +55,7 @@ def watch(machines: Machines, session: str) -> None:
     machines.serve("h7", f"--name={MARKUP}", f"--zone={MARKUP}", f"--initial-join={machines.url('h1')}")
     shows("#hosts", f"zone {MARKUP}\n{MARKUP}")
     assert run("return document.querySelectorAll('img, b b').length") == 0
-    machines.kill("h1")
+    machines.kill(1)
     shows("#summary", "out of date")
 
 

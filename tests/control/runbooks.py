@@ -6,10 +6,8 @@ usage: runbooks.py TOOL PROGRAM PORT members|hosts     PROGRAM is the README's e
 import re
 import sys
 
-from machines import PATIENCE, ROOT, Machines, until
-
-sys.path.insert(0, str(ROOT / "tests/scenario"))
-from harness import pages  # noqa: E402  pylint: disable=wrong-import-position
+from machines import PATIENCE, Machines, until  # It makes harness importable.
+from harness import pages
 
 
 def run_tool(machines: Machines, name: str, words: list[str], shown: str) -> None:
@@ -32,9 +30,9 @@ def carry_out(machines: Machines, block: str) -> list[str]:
         print(f"{name}# {line}", flush=True)
         program, *words = line.split()
         if program == "poweroff":
-            machines.kill(name)
+            machines.kill(int(name[-1]))
         elif program == "serve":
-            assert name not in machines.running or machines.running[name].wait(PATIENCE) == 1
+            assert machines.process(name) is None or machines.process(name).wait(PATIENCE) == 1
             machines.serve(name, "--heartbeat-interval=50", "--election-timeout=500", *words)
             started.append(name)
         else:
@@ -48,8 +46,8 @@ def main() -> None:
         for block in [text for title, text in pages.blocks("docs/control.md").items() if title.startswith(kind)]:
             started = carry_out(machines, block)
             if kind == "hosts":
-                print("word", file=machines.running["h1"].stdin, flush=True)
-            counts += [machines.running[name].stdout.readline().strip() for name in (["h1"] if kind == "hosts" else started)]
+                print("word", file=machines.process("h1").stdin, flush=True)
+            counts += [machines.process(name).stdout.readline().strip() for name in (["h1"] if kind == "hosts" else started)]
         # The README's example counts once at each start. The restored and the recovered member both go on from 4.
         assert counts == list("12345" if kind == "hosts" else "123455"), counts
 

@@ -12,7 +12,6 @@ import bisect
 import collections
 import itertools
 import math
-import pathlib
 import random
 import subprocess
 import sys
@@ -22,7 +21,6 @@ from typing import NamedTuple
 
 import shards_faults
 from harness.members import wait_until
-from harness.seeds import SEED
 from harness.shards_machines import HOSTS, Machines, demo
 
 WORDS = [f"word{number}" for number in range(64)]
@@ -159,18 +157,7 @@ def run(cluster: WordMachines, options: argparse.Namespace) -> None:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0], epilog="Other flags are passed to the hosts.",
-                                     allow_abbrev=False)
-    parser.add_argument("--program", required=True, help="sharded-word-count")
-    parser.add_argument("--directory", type=pathlib.Path, default="placed_faults.data",
-                        help="for disks and logs; removed first, and after success")
-    parser.add_argument("--rounds", type=int, default=3, help="each has every fault once (default: 3)")
-    parser.add_argument("--seed", type=int, default=SEED, help="of the faults and the calls")
-    parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
-    options, flags = parser.parse_known_args()
-    if not options.inside:
-        return shards_faults.run_in_namespaces(options.directory)
-    print(f"seed {options.seed}", flush=True)
+    options, flags = shards_faults.parse_flags(argparse.ArgumentParser(description=__doc__.splitlines()[0]))
     cluster = WordMachines(options.program, options.directory.resolve(), 7100,
                            [*shards_faults.FLAGS, "--election-timeout=500", *flags])
     return shards_faults.judge(cluster, lambda: run(cluster, options))

@@ -321,21 +321,27 @@ def judge(cluster, scenario):
     return 0
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0], epilog="Other flags are passed to the hosts.",
-                                     allow_abbrev=False)
-    parser.add_argument("--program", required=True, help="examples/shards")
-    parser.add_argument("--directory", type=pathlib.Path, default="shards_faults.data",
+def parse_flags(parser):
+    """Adds the flags of all such scenarios. Outside the namespaces, it runs the script again inside them, and exits."""
+    parser.epilog, parser.allow_abbrev = "Other flags are passed to the hosts.", False
+    parser.add_argument("--program", required=True, help="of the hosts")
+    parser.add_argument("--directory", type=pathlib.Path, default=f"{pathlib.Path(sys.argv[0]).stem}.data",
                         help="for disks, logs and the history; removed first, and after success")
-    parser.add_argument("--groups", type=int, default=1000)
     parser.add_argument("--rounds", type=int, default=3, help="each has every fault once (default: 3)")
-    parser.add_argument("--pause", type=float, default=2, help="mean seconds of a fault, and between two faults (default: 2)")
     parser.add_argument("--seed", type=int, default=SEED, help="of the faults and the requests")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     options, flags = parser.parse_known_args()
     if not options.inside:
-        return run_in_namespaces(options.directory)
+        sys.exit(run_in_namespaces(options.directory))
     print(f"seed {options.seed}", flush=True)
+    return options, flags
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--groups", type=int, default=1000)
+    parser.add_argument("--pause", type=float, default=2, help="mean seconds of a fault, and between two faults (default: 2)")
+    options, flags = parse_flags(parser)
     cluster = Machines(options.program, options.directory.resolve(), 7100,
                        [f"--groups={options.groups}", f"--max-log-mib={1 + options.groups // 500}", *FLAGS, *flags])
     return judge(cluster, lambda: run(cluster, options))

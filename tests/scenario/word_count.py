@@ -3,51 +3,34 @@
 
 usage: word_count.py PROGRAM PORT
 """
-import subprocess
 import sys
 import tempfile
 
+from harness.members import PipedCluster
 
-def main(program: str, port: int, directory: str) -> None:
-    urls = {f"m{n}": f"http://127.0.0.1:{port + n}" for n in range(3)}
-    cluster = ",".join(f"{name}={url}" for name, url in urls.items())
-    members = {}
 
-    def start(name: str) -> None:
-        members[name] = subprocess.Popen(
-            [program, f"--name={name}", f"--data-dir={directory}/{name}", f"--initial-cluster={cluster}",
-             f"--listen-peer-urls={urls[name]}", f"--initial-advertise-peer-urls={urls[name]}",
-             "--heartbeat-interval=20", "--election-timeout=300", "--snapshot-count=10"],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-
-    def kill(*names: str) -> None:
-        for name in names:
-            members[name].kill()
-            members.pop(name).wait()
-
-    def expect(name: str, word: str, count: int) -> None:
-        print(word, file=members[name].stdin, flush=True)
-        answer = members[name].stdout.readline().strip()
-        assert answer == str(count), f"{name} answers {word} with '{answer}' instead of {count}"
+def main(cluster: PipedCluster) -> None:
+    def expect(member: int, word: str, count: int) -> None:
+        answer = cluster.ask(member, word)
+        assert answer == str(count), f"{cluster.names[member]} answers {word} with '{answer}' instead of {count}"
 
     count = 0
-    try:
-        for victims in (["m0"], ["m1"], ["m2"], list(urls), []):
-            for name in urls.keys() - members.keys():
-                start(name)
-            for name in urls:
-                expect(name, "?raft", count)
-            kill(*victims)
-            for name in list(members) * 7:
-                count += 1
-                expect(name, "raft", count)
-        for member in members.values():
-            member.stdin.close()
-            assert member.wait() == 0
-    finally:
-        kill(*members)
+    for victims in ([0], [1], [2], [0, 1, 2], []):
+        for member in {0, 1, 2} - set(cluster.running()):
+            cluster.start_member(member, listen_client_urls=None, advertise_client_urls=None)
+        for member in cluster.running():
+            expect(member, "?raft", count)
+        for member in victims:
+            cluster.kill(member)
+        for member in cluster.running() * 7:
+            count += 1
+            expect(member, "raft", count)
+    for process in cluster.processes:
+        process.stdin.close()
+        assert process.wait() == 0
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory() as scratch:
-        main(sys.argv[1], int(sys.argv[2]), scratch)
+    flags = ["--heartbeat-interval=20", "--election-timeout=300", "--snapshot-count=10"]
+    with tempfile.TemporaryDirectory() as scratch, PipedCluster(sys.argv[1], scratch, int(sys.argv[2]), flags) as members:
+        main(members)

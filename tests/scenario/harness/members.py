@@ -194,3 +194,19 @@ class Cluster:
 
         wait_until(f"{self.names[member]} answers {line!r}", is_answered)
         return answer
+
+
+class PipedCluster(Cluster, contextlib.AbstractContextManager):
+    """For programs that answer lines on their standard input. On exit it kills them, and after a failure it shows their logs."""
+
+    def __exit__(self, failure: type[BaseException] | None, *_: object) -> None:
+        self.kill_all()
+        if failure:
+            self.show_logs()
+
+    def streams(self, log) -> dict:
+        return {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+
+    def ask(self, member: int, line: str) -> str:
+        print(line, file=self.processes[member].stdin, flush=True)
+        return self.processes[member].stdout.readline().strip()
