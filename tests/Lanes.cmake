@@ -15,7 +15,7 @@ set(RAFTKIT_PART_upgrade "cluster/(mixed_versions|released_data)_${RAFTKIT_PREVI
 set(RAFTKIT_PART_packages "package/(containers|on_bare_debian|examples_of_0.[1-5].0|outside_(queue|sqlite|metastore|respkv|workq))")
 set(RAFTKIT_PART_seeds "property/(.*_model_large|.*_many.*)")
 set(RAFTKIT_PART_clusters
-  "cluster/(site_loss_[35]|witness_under_faults_5|shards_faults_1000|auth_guards_stalls|kill_leaders|.*_long)"
+  "cluster/(site_loss_[35]|witness_under_faults_5|shards_faults_1000|auth_guards_stalls|.*_long)"
   "cluster/(states|kubernetes_.*|rights_under_faults|witness_bytes|npm_clients)" "unit/million_leases")
 set(RAFTKIT_PART_older "cluster/(mixed_versions_.*|released_data_.*|witnesses_after_upgrade|upgrade_release_to_hosts)")
 set(RAFTKIT_PART_ways "package/way_.*")

@@ -26,10 +26,6 @@ endif()
 raftkit_unit_test(register_check testing SOURCES register_check.cpp register_check_test.cpp)
 raftkit_unit_test(rights_check testing SOURCES rights_check.cpp rights_check_test.cpp)
 
-add_executable(kill-leaders EXCLUDE_FROM_ALL cluster.cpp kill_leaders.cpp metrics.cpp program.cpp)
-target_include_directories(kill-leaders PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
-target_link_libraries(kill-leaders PRIVATE kvstore_client raftkit_warnings)
-
 # The same with a watch layer that has the mistake of a patch in tests/mutants. All that the linker wants of that layer is in
 # the program, so that it takes nothing from kvstore_watch.
 find_program(patch_program patch REQUIRED)
@@ -93,6 +89,7 @@ jepsen_test(notices_torn_transactions kvstore_wrong_torn_transactions transfers 
 jepsen_test(notices_wrong_watches kvstore_wrong_watches watches --seconds 6)
 
 jepsen_test(faults_long kvstore linearizable --faults all --seconds 120)
+jepsen_test(kills_long kvstore linearizable --faults kill --members 3 --seconds 180)
 jepsen_test(rights_under_faults kvstore linearizable --workloads rights --faults all --members 3 --seconds 90)
 foreach(members IN ITEMS 3 5)
   set(with_witness kvstore linearizable --witness yes --members ${members})
@@ -101,10 +98,6 @@ foreach(members IN ITEMS 3 5)
   set_tests_properties(cluster/site_loss_${members} PROPERTIES RUN_SERIAL ON)
   jepsen_test(witness_under_faults_${members} ${with_witness} --faults all --seconds 90)
 endforeach()
-raftkit_test_ports(port)
-raftkit_test(cluster/kill_leaders TIMEOUT 1800
-  COMMAND $<TARGET_FILE:kill-leaders> --server $<TARGET_FILE:kvstore>
-          --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/kill_leaders.data)
 
 jepsen_test(power_cut kvstore linearizable --power-cuts 6)
 if(NOT RAFTKIT_SANITIZE)  # a sanitizer wants to be loaded first
