@@ -114,7 +114,11 @@ if(NOT RAFTKIT_SANITIZE)
   set(run -- $<TARGET_FILE:jepsen-lite> --server $<TARGET_FILE:kvstore> --port ${port} --members 3
           --faults members,partition,pause,full-disk,kill,power)
   raftkit_test(cluster/setups ${setups} ${run} --seconds 15 --directory ${CMAKE_CURRENT_BINARY_DIR}/setups.data)
-  raftkit_test(cluster/setups_long TIMEOUT 3600 NEEDS released_${RAFTKIT_PREVIOUS_VERSION}
-               ${setups} --older ${RAFTKIT_PREVIOUS_COMMIT} --every-pair ${run} --seconds 45
-               --directory ${CMAKE_CURRENT_BINARY_DIR}/setups_long.data)
+  set(setup_tests setups_quarter setups_long)
+  set(setup_counts 2 7)
+  foreach(name count IN ZIP_LISTS setup_tests setup_counts)
+    raftkit_test(cluster/${name} TIMEOUT 3600 NEEDS released_${RAFTKIT_PREVIOUS_VERSION}
+                 ${setups} --older ${RAFTKIT_PREVIOUS_COMMIT} --combinations ${count} ${run} --seconds 45
+                 --directory ${CMAKE_CURRENT_BINARY_DIR}/${name}.data)
+  endforeach()
 endif()

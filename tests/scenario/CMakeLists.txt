@@ -64,6 +64,7 @@ else()
   scenario(catch_up_long 1800 --mib 1024 SCRIPT catch_up)
   add_library(failing_reads MODULE failing_reads.cpp)  # a sanitizer wants to be loaded first
   scenario(repairs 300 --jobs 3 --library $<TARGET_FILE:failing_reads>)
+  scenario(repairs_quarter 1200 --jobs 3 --trials 30 --library $<TARGET_FILE:failing_reads> SCRIPT repairs)
   scenario(repairs_long 3600 --jobs 3 --trials 1000 --library $<TARGET_FILE:failing_reads> SCRIPT repairs)
   scenario(host_repairs_long 1800 --jobs 3 --trials 1000 --library $<TARGET_FILE:failing_reads> SCRIPT host_repairs NEEDS shards)
   scenario(hardship 300 --seconds 30 --library $<TARGET_FILE:failing_reads>)

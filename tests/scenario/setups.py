@@ -24,11 +24,11 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seed", type=int, required=True)
     parser.add_argument("--older", help="the last release, as a program or a commit, for the set-up `upgraded`")
-    parser.add_argument("--every-pair", action="store_true", help="run all combinations instead of the first")
+    parser.add_argument("--combinations", type=int, default=1, help="how many of the seven to run (default: 1)")
     parser.add_argument("command", nargs="+", help="jepsen-lite with its other options, after --")
     options = parser.parse_args()
     command = [*options.command, "--seed", str(options.seed)] + (["--older", released_program(options.older)] if options.older else [])
-    for combination in combinations(options.seed, bool(options.older))[:None if options.every_pair else 1]:
+    for combination in combinations(options.seed, bool(options.older))[:options.combinations]:
         print("set-ups:", *combination, flush=True)
         if status := subprocess.run([*command, "--setups", ",".join(combination)], check=False).returncode:
             return status

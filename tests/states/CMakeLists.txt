@@ -9,7 +9,9 @@ raftkit_waiting_tests(cluster/methods)
 set(with_release sh -c [[older=$("$0" "$1") && shift && exec "$@" --older "$older"]] ${PROJECT_SOURCE_DIR}/tests/scenario/released.sh)
 raftkit_test(cluster/states TIMEOUT 3600 NEEDS go-programs released_0.2.0
   COMMAND ${with_release} ${RAFTKIT_RELEASE_0.2.0} ${table} --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/states.data)
-set_tests_properties(cluster/states PROPERTIES RUN_SERIAL ON)
+raftkit_test(cluster/states_quarter TIMEOUT 1200 NEEDS go-programs
+  COMMAND ${table} --quarter {seed} --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/states.data)
+set_tests_properties(cluster/states cluster/states_quarter PROPERTIES RUN_SERIAL ON)
 raftkit_test_ports(port)
 set(with_setups ${table} --port ${port} --setups {seed})
 raftkit_test(cluster/methods_with_setups TIMEOUT 600 NEEDS go-programs

@@ -57,6 +57,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--tries", type=int, default=3, help="how often a state is tried at most")
     parser.add_argument("--state", nargs="+", choices=[state.name for state in STATES], metavar="NAME",
                         help="only these, and healthy: %(choices)s")
+    parser.add_argument("--quarter", type=int, metavar="SEED", help="only healthy, and every fourth state that needs no older release")
     return parser.parse_args()
 
 
@@ -66,7 +67,10 @@ def methods_without_row() -> list[str]:
 
 def choose_states(options: argparse.Namespace) -> list[State]:
     chosen = []
-    for state in STATES:
+    for place, state in enumerate(STATES):
+        is_left_out = options.quarter is not None and ((place + options.quarter) % 4 != 0 or state.begin is with_older_program)
+        if is_left_out and state is not HEALTHY:
+            continue
         if options.state and state.name not in options.state and state is not HEALTHY:
             continue
         if options.setups is not None and state.name in UNSUITED_STATES:
