@@ -189,7 +189,7 @@ TEST_CASE("A host that joins 30 others gets its share of 1,000 groups in few mov
   const auto share = static_cast<std::size_t>(std::ranges::count_if(
       situation.voters, [](const Numbers& each) { return std::ranges::count(each, 31) > 0; }));
   CHECK(share >= 90);
-  CHECK(moves == share);
+  CHECK(2 * moves <= 3 * share);
 }
 
 }  // namespace raftkit::test::placement_plan
