@@ -66,14 +66,19 @@ TEST_CASE("After a failed flush, a member serves local reads, and goes on when t
   Member<Surrounding> member;
   member.files.is_full = true;
   CHECK(error_of(member.services[0].snapshot()) == Errc::out_of_space);
-  member.propose_in_background();
-  wait_until([&] { return member.status().log_full; });
+  // RocksDB reports the error a moment before it stops taking writes.
+  std::size_t applied = 0;
+  for (member.is_answered = true; member.is_answered.exchange(false); ++applied) {
+    member.propose_in_background();
+    wait_until([&] { return member.is_answered || member.status().log_full; });
+    REQUIRE(applied < 1'000);
+  }
 
-  CHECK(must(member.services[0].read_local<Surrounding>(begun_in)) == 1);
+  CHECK(must(member.services[0].read_local<Surrounding>(begun_in)) == applied);
 
   member.files.is_full = false;
   wait_until([&] { return member.is_answered && !member.status().log_full; });
-  CHECK(must(member.services[0].read<Surrounding>(begun_in)) == 2);
+  CHECK(must(member.services[0].read<Surrounding>(begun_in)) == applied + 1);
   must(member.services[0].snapshot());
 }
 
