@@ -18,8 +18,8 @@ struct Setup {
   bool balances_leaders = true;
 };
 
-/// No other part of the placement sees the engine, the hub or the manager of groups. Owner: the
-/// engine's strand, unless a method says otherwise.
+/// The other parts of the placement reach single replicas through it, but neither the engine nor
+/// the manager of groups. Owner: the engine's strand, unless a method says otherwise.
 class Site {
  public:
   Site(runtime::GroupManager& host, Setup given);

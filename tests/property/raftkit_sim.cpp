@@ -14,7 +14,7 @@
 //
 // * two processes on one data directory
 // * removed members that try to depose a leader, and quorums whose members come and go
-// * bounds on the size of the disk and of the log in memory
+// * bounds on the size of the log in memory, and without --placed on that of the disk
 //
 // What is checked, and by which code (tests/mutants/notes.md has Raft's own properties):
 //
@@ -149,7 +149,8 @@ everything. A run follows from its seed.
                    in a plan, the line `restore` does the same
   --groups         simulates 3 to 5 hosts with 1 to 8 groups, instead of single nodes
   --owned          as --groups, but the hosts own their replicas, and the operator moves them
-  --placed         as --owned, but the cluster places the replicas itself, and clients call any host
+  --placed         as --owned, but the cluster places the replicas itself, and clients call any host;
+                   not with --restore, --unequal, --damage or --witness
   --unequal        gives the machines different options and distances; at the end, disks return to
                    older images, are wiped or are cloned
   --damage         damages the states and snapshots of replicas, and requires their repair

@@ -46,7 +46,8 @@ struct SimScenario {
   bool owned = false;
   /// The value of SimulationOptions::unequal, which the line `unequal` sets.
   bool unequal = false;
-  /// The value of SimulationOptions::placed, which the line `placed` sets.
+  /// The value of SimulationOptions::placed, which the line `placed` sets. It implies `owned`, and
+  /// needs `groups`.
   bool placed = false;
 
   /// Puts it into `options`, whose other fields stay.

@@ -281,6 +281,10 @@ void add_cluster_events(SimFaultPlan& plan, const SimulationOptions& options) {
     const F kind = any_of(random, kinds);
     add(at, kind, kind == F::kill ? 3'000 : 20'000);
     if (kind == F::pause_placement) add(at + seconds(3), F::add_host, 1);
+    if (kind == F::lose_list) {
+      add(at + seconds(1), F::kill, 500);
+      add(at + seconds(2), F::check_progress, 1);
+    }
     if (kind == F::add_host && random.below(4) == 0) add(at, F::failed_restore, 30'000);
     if (random.below(2) == 0) add(at + milliseconds(random.below(3'000)), F::check_progress, 1);
     // These strike while the replicas move.

@@ -206,6 +206,7 @@ void SimScenario::apply_to(SimulationOptions& options) const {
   options.duration = duration;
   options.faults = faults;
   options.operations_per_second = operations_per_second;
+  if (placed) options.owned = true;
   if (restores) options.back_up_and_restore = true;
 }
 

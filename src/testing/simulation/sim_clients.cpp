@@ -15,7 +15,7 @@ SimClients::SimClients(SimWorld& world, SimGroup& group)
   for (std::size_t client = 0; client < options_.clients && group.id != kHostListGroup; ++client)
     resting_.push_back(client);
   if (options_.operations_per_second)
-    interval_ = SimTime(seconds(1)) * options_.clients * world.groups.size() /
+    interval_ = SimTime(seconds(1)) * options_.clients * world.client_groups() /
                 *options_.operations_per_second;
   if (group.has_sessions && !options_.placed)  // A placed host has the sessions itself.
     session_clients_ = options_.sessions ? options_.clients : (options_.clients + 1) / 2;

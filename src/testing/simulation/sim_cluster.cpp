@@ -43,7 +43,7 @@ void SimCluster::begin(const SimFaultPlan& plan) {
   if (std::ranges::count(plan, SimFault::replay, &SimFaultStep::fault) > 0)
     world_.network.keep_what_is_sent();
   if (options_.placed) world_.placement = &placement_.emplace(world_);
-  const std::size_t busy_groups = world_.groups.size() - (world_.groups.size() + 1) / 4;
+  const std::size_t busy_groups = world_.client_groups() - (world_.client_groups() + 1) / 4;
   for (auto& [id, group] : world_.groups) {
     SimClients& clients = clients_.emplace_back(world_, group);
     clients.start();

@@ -141,13 +141,18 @@ void SimFiles::fill() {
   // At times even freeing segments does not help.
   const bool is_for_segments = kind_ == SimLogKind::wal && numbers_.below(2) == 0;
   const std::uint64_t lacking = numbers_.below(2) == 0 ? 1 : kReserve / 2;
-  const std::uint64_t room = is_for_segments ? kReserve + kSegmentBytes - 1 : kReserve - lacking;
-  disk_.set_capacity(capacity_ - *disk_.free_bytes("") + room);
+  const std::uint64_t left = is_for_segments ? kReserve + kSegmentBytes - 1 : kReserve - lacking;
+  disk_.set_capacity(capacity_ - *disk_.free_bytes("") + left);
 }
 
 void SimFiles::set_size(std::uint64_t bytes) {
   capacity_ = kReserve + bytes;
   make_room();
+}
+
+std::uint64_t SimFiles::room() {
+  const auto free = disk_.free_bytes("");
+  return free ? std::max(*free, kReserve) - kReserve : 0;
 }
 
 void SimFiles::make_room() {

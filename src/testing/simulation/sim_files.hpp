@@ -76,6 +76,8 @@ class SimFiles {
   void make_room();
   /// Leaves the disk only so many bytes beside the log's reserve, from now on.
   void set_size(std::uint64_t bytes);
+  /// Returns the free bytes beside that reserve.
+  [[nodiscard]] std::uint64_t room();
 
  private:
   void open();

@@ -166,9 +166,9 @@ class SimHost final : private runtime::EngineTracer {
   }
   [[nodiscard]] const MachineOptions& options() const { return options_; }
   [[nodiscard]] bool has_changed_limit() const { return has_changed_limit_; }
-  /// Returns whether its log waits for room, although no fault has filled the disk.
-  [[nodiscard]] bool has_outgrown_disk() const {
-    return world_.settings.disk_bytes && is_up() && engine().hub().status().log_full;
+  /// Returns whether its own files leave too little of a small disk for a large write.
+  [[nodiscard]] bool has_outgrown_disk() {
+    return world_.settings.disk_bytes && log_.files().room() < 4 * SimFiles::kSegmentBytes;
   }
   [[nodiscard]] Member describe(NodeId member) const;
   [[nodiscard]] SimGroup& group(GroupId id) {

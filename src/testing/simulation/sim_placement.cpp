@@ -138,13 +138,16 @@ bool SimPlacement::are_many_down() const {
   return missing > std::max<std::size_t>(1, world_.hosts.size() / 4);
 }
 
+bool SimPlacement::is_untroubled() const {
+  return world_.is_calm_for(kRest) && std::ranges::all_of(troubles_, [this](const auto& each) {
+           return world_.now() > each.second.last_seen + kRest;
+         });
+}
+
 /// A replica may move only after an order, or after its host has had trouble for long.
 void SimPlacement::watch_hosts() {
   const SimTime now = world_.now();
   for (const auto& [id, host] : world_.hosts) {
-    if (world_.marks.excuses(world_.is_healed && host->has_outgrown_disk(),
-                             "excuse: the operator enlarges a disk"))
-      host->log().files().set_size(std::uint64_t{1} << 30);
     const auto works = [&host = *host](const auto& group) {
       const SimReplica* replica = host.find(group.first);
       return !has_voter(group.second, host) || (replica != nullptr && replica->faults.blocked == 0);
@@ -156,10 +159,15 @@ void SimPlacement::watch_hosts() {
     Trouble& trouble = troubles_.try_emplace(id, Trouble{now, now}).first->second;
     trouble = {now > trouble.last_seen + kRest ? now : trouble.began, now};
     busy_at_ = now;
+    if (world_.is_healed && now > trouble.began + seconds(20) &&
+        world_.marks.excuses(host->has_outgrown_disk(), "excuse: the operator enlarges a disk"))
+      host->log().files().set_size(std::uint64_t{1} << 30);
     if (now > trouble.began + world_.settings.placement.replace_after - kRest) note_cause();
   }
   if (!waits_for().empty() || lacks_hosts() || is_paused_) busy_at_ = now;
   if (now > busy_at_ + kRest) has_cause_ = may_move_ = false;
+  // The orders from before a pause have arrived by now.
+  if (is_paused_ && paused_at_ && now > *paused_at_ + kRest && is_untroubled()) may_move_ = false;
   const bool is_held = (is_paused_ && paused_at_) || are_many_down();
   world_.marks.hit_if(has_cause_ && is_held && !may_move_, "placement: moves are held back");
   may_move_ = may_move_ || (has_cause_ && !is_held);
@@ -180,13 +188,9 @@ void SimPlacement::check_move(SimGroup& group) {
   const auto is_moving = [](const auto& each) {
     return !each.second.membership().learners.empty();
   };
-  const auto is_over = [this](const auto& each) {
-    return world_.now() > each.second.last_seen + kRest;
-  };
   // A coordinator cannot count the moves of a group whose leader does not report.
-  require(!world_.is_calm_for(kRest) || !std::ranges::all_of(troubles_, is_over) ||
-              std::cmp_less(std::ranges::count_if(world_.groups, is_moving),
-                            world_.settings.placement.max_moves),
+  require(!is_untroubled() || std::cmp_less(std::ranges::count_if(world_.groups, is_moving),
+                                            world_.settings.placement.max_moves),
           "caution: more replicas move at once than max_moves allows");
 }
 
@@ -210,10 +214,14 @@ void SimPlacement::require_service() {
   const auto calls = std::make_shared<std::map<std::pair<NodeId, GroupId>, Call>>();
   const auto is_served = [&](const SimHost& host, const SimGroup& group) {
     const auto runs = [&](NodeId voter) { return group.replicas.at(voter)->is_up(); };
-    // A host that has just started knows only the hosts on its command line.
-    if (!host.is_responsive() || host.placement().status().groups.empty() ||
-        group.id == kHostListGroup || group.leader() == nullptr ||
-        !core::is_quorum(group.membership(), runs))
+    // Only the hosts that list a host call it, so that it can ask them for the list.
+    const auto lists_it = [&](const auto& other) {
+      const auto id_of = [](const ClusterStatus::Host& each) { return each.member.id; };
+      return other.second->is_responsive() &&
+             std::ranges::count(other.second->placement().status().hosts, host.id(), id_of) > 0;
+    };
+    if (!host.is_responsive() || group.id == kHostListGroup || group.leader() == nullptr ||
+        !core::is_quorum(group.membership(), runs) || std::ranges::none_of(world_.hosts, lists_it))
       return true;
     const std::pair key(host.id(), group.id);
     Call& call = (*calls)[key];
@@ -260,6 +268,7 @@ void SimPlacement::settle() {
     if (world_.now() > end) fail("placement: it does not end: " + waits_for() + world_.describe());
   }
   check_places();
+  check_leaders();
   require_service();
 }
 
@@ -289,8 +298,9 @@ void SimPlacement::check_places() const {
     for (const SimHost* each : hosts) {
       if (has_voter(group, *each)) used.insert(each->zone);
     }
-    const bool has_enough = id == kHostListGroup ? used.size() >= std::min<std::size_t>(replicas, 3)
-                                                 : used.size() == replicas;
+    const bool has_enough =
+        id == kHostListGroup ? used.size() >= std::min<std::size_t>(replicas, 3) && used.size() <= 5
+                             : used.size() == replicas;
     require(has_enough && used.size() == group.membership().members.size(),
             "placement: a group does not have its voters on active hosts",
             world_.describe());
@@ -299,6 +309,24 @@ void SimPlacement::check_places() const {
     require(std::set(used.begin(), used.end()).size() == wanted,
             "placement: a group lies in too few zones",
             world_.describe());
+  }
+}
+
+void SimPlacement::check_leaders() const {
+  std::map<const SimHost*, std::vector<const SimGroup*>> led;
+  for (const auto& [id, group] : world_.groups) {
+    if (const SimReplica* leader = group.leader(); leader != nullptr && id != kHostListGroup)
+      led[&leader->host()].push_back(&group);
+  }
+  for (const SimHost* idle : active()) {
+    const auto could_take = [idle](const SimGroup* group) { return has_voter(*group, *idle); };
+    const std::size_t its = led[idle].size();
+    for (const auto& [host, groups] : led)
+      require(groups.size() < its + 2 || std::ranges::none_of(groups, could_take),
+              "balance: host ",
+              idle->id(),
+              " leads too few groups",
+              world_.describe());
   }
 }
 

@@ -49,10 +49,12 @@ class SimPlacement {
   [[nodiscard]] std::string waits_for() const;
   [[nodiscard]] bool lacks_hosts() const;
   [[nodiscard]] bool are_many_down() const;
+  [[nodiscard]] bool is_untroubled() const;
   [[nodiscard]] placement::ListChange missing_in(const ClusterStatus& status) const;
   void note_cause() { has_cause_ = true, busy_at_ = world_.now(); }
   void watch_hosts();
   void check_places() const;
+  void check_leaders() const;
 
   SimWorld& world_;
   std::uint64_t groups_;

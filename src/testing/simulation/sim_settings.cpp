@@ -125,7 +125,7 @@ void choose_placement(base::Random& random,
   // A host may store two snapshots of each group, and receive a third.
   if (chance(random, 30))
     settings.disk_bytes = 3 * options.groups * settings.state_padding_bytes +
-                          (6 + random.below(10)) * SimFiles::kSegmentBytes;
+                          (8 + random.below(10)) * SimFiles::kSegmentBytes;
 }
 
 }  // namespace

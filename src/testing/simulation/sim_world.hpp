@@ -134,6 +134,9 @@ class SimWorld {
     return has_lost_last_copy || (options.until_event && clock.events() >= *options.until_event);
   }
   [[nodiscard]] bool has_hosts() const { return options.groups > 0; }
+  [[nodiscard]] std::size_t client_groups() const {
+    return groups.size() - (options.placed ? 1 : 0);
+  }
   [[nodiscard]] SimGroup& group(GroupId id) { return groups.at(last_group = id); }
   /// Returns the running replica of `group` on `host`, or null.
   [[nodiscard]] SimReplica* find(NodeId host, GroupId group) const;

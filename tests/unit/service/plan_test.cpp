@@ -33,6 +33,7 @@ struct Situation {
   std::set<std::uint64_t> retired = {};
   std::set<std::uint64_t> full = {};
   std::uint64_t stale = 0;            ///< still stores a removed replica of group 1
+  std::uint64_t avoided = 0;          ///< A move of group 2 to it has just been called off.
   std::string zones = {};             ///< a letter for each host
   std::uint64_t ticks = kGraceTicks;  ///< for which all this has lasted
   bool is_paused = false;
@@ -91,6 +92,7 @@ placement::Plan plan_for(const Situation& given) {
   placement::Survey survey;
   for (const std::uint64_t now : {std::uint64_t{0}, given.ticks})
     survey.take(list, round_of(given, list, now));
+  if (given.avoided != 0) survey.hosts.at(NodeId{given.avoided}).failed_at[GroupId{2}] = survey.now;
   return make_plan(
       list, survey, {.first_groups = {}, .grace_ticks = kGraceTicks, .steady_ticks = kSteadyTicks});
 }
@@ -121,6 +123,16 @@ TEST_CASE("The placement orders what each situation needs", "[placement]") {
       {"a spare host that is full", {.silent = {3}, .full = {4}}, "", "is full"},
       {"a spare host that is retired", {.silent = {3}, .retired = {4}}, "", "add a host"},
       {"a spare host with an old replica", {.silent = {3}, .stale = 4}, "", "yet to be erased"},
+      {"host 4 after a failed move",
+       {.hosts = 5, .silent = {3}, .avoided = 4},
+       "move 1 3>5;",
+       "is avoided"},
+      {"host 5 after a failed move", {.hosts = 5, .silent = {3}, .avoided = 5}, "move 1 3>4;"},
+      {"only an avoided host", {.silent = {3}, .avoided = 4}, "move 1 3>4;"},
+      {"only the host at which this group has failed",
+       {.voters = {{1, 2, 4}, {2, 1, 3}}, .silent = {3}, .avoided = 4},
+       "",
+       "add a host"},
       {"many missing hosts",
        {.hosts = 6, .voters = {{1, 2, 3}, {1, 2, 4}}, .silent = {3, 4}},
        "",
@@ -152,6 +164,8 @@ TEST_CASE("The placement orders what each situation needs", "[placement]") {
     INFO(each.name);
     const placement::Plan plan = plan_for(each.situation);
     CHECK(text_of(plan) == each.orders);
+    const bool has_failed = text_of(plan) == "remove 1 4>0;" && each.situation.silent.contains(4);
+    CHECK(plan.failed_targets.size() == (has_failed ? 1 : 0));
     CHECK_THAT(Catch::Detail::stringify(plan.overview.waiting), Catch::Contains(each.waiting));
   }
 }
