@@ -56,9 +56,6 @@ raftkit_test(property/simulated_moves COMMAND $<TARGET_FILE:raftkit-sim> --owned
 # Clusters that place their groups themselves.
 raftkit_test(property/simulated_placement COMMAND $<TARGET_FILE:raftkit-sim> --placed --first {seed} --seeds 60 --jobs 2)
 
-# A follower falls asleep with a full disk, which then has room again.
-raftkit_test(property/simulated_room_in_sleep COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 380)
-
 # Two sites and a witness.
 raftkit_test(property/simulated_witness COMMAND $<TARGET_FILE:raftkit-sim> --witness --first {seed} --seeds 100 --jobs 2)
 

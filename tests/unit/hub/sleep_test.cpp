@@ -435,6 +435,22 @@ TEST_CASE("Groups sleep beside a host that cannot write, which catches up later"
   CHECK(hubs.at(3, 1).applied == Strings{"a"});
 }
 
+TEST_CASE("A sleeping follower tells its leader when its disk has room again", "[hub][sleep]") {
+  Hubs hubs({.groups = 2});
+  const auto& reports = hubs.at(1, 2).replica->driver().reports();
+  const auto works = [&] { return reports.health_of(NodeId{3}).works(); };
+  hubs.host(3).write_outcome = Errc::out_of_space;
+  REQUIRE(hubs.succeeds(hubs.propose(1, 1, "a")));
+  REQUIRE(hubs.succeeds(hubs.read(1, 2)));
+  REQUIRE(hubs.rest());
+  REQUIRE_FALSE(works());
+
+  hubs.host(3).write_outcome = {};
+
+  CHECK(hubs.within(3 * kTimeoutTicks, works));
+  CHECK(hubs.rest());
+}
+
 TEST_CASE("A sleeping replica without a quorum is not woken by an introduction", "[hub][sleep]") {
   Hubs hubs({.hosts = 4});
   REQUIRE(hubs.succeeds(
