@@ -5,7 +5,6 @@
 
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_future.hpp>
 
 #include "raftkit/program.hpp"
 
@@ -128,13 +127,15 @@ void RunningService::stop() {
   std::unique_lock lock(mutex_);
   is_stopping_ = true;
   lock.unlock();
+  const detail::Awaited<void> stopped;
+  if (host_) host_->host().async_stop(stopped);
+  if (member_) member_->node().async_stop(stopped);
+  if (host_ || member_) static_cast<void>(stopped.wait({}));
   if (host_) {
-    host_->host().async_stop(boost::asio::use_future).wait();
     // watch_host() may not get another turn.
     if (const auto failure = host_->host().status().failure)
       call_back([this, why = *failure] { report_failure(why); });
   }
-  if (member_) member_->node().async_stop(boost::asio::use_future).wait();
 
   lock.lock();
   is_unused_.wait(lock, [this] { return uses_ == 0; });

@@ -21,9 +21,12 @@
 
 namespace raftkit::detail {
 
+template <class T>
+class Awaited;
+
 /// Calls a handler once, by posting it to its associated executor: never inline, never under a
 /// lock, never on the node's strand. Keeps that executor's context busy until then. Only a future
-/// is set at once, which runs no code of the caller's. Move-only.
+/// or an Awaited is set at once, which runs no code of the caller's. Move-only.
 template <class... Args>
 class Completion {
  public:
@@ -41,6 +44,9 @@ class Completion {
   template <std::same_as<FutureHandler> Handler>
   Completion(Handler handler, const boost::asio::any_io_executor& /*fallback*/)
       : held_(std::make_unique<Direct<Handler>>(std::move(handler))) {}
+  template <class T>
+  Completion(Awaited<T> handler, const boost::asio::any_io_executor& /*fallback*/)
+      : held_(std::make_unique<Direct<Awaited<T>>>(std::move(handler))) {}
 
   /// For a call that cannot be interrupted.
   template <class Handler>
