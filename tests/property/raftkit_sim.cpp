@@ -16,7 +16,7 @@
 // * removed members that try to depose a leader, and quorums whose members come and go
 // * bounds on the size of the log in memory, and without --placed on that of the disk
 //
-// What is checked, and by which code (tests/mutants/notes.md has Raft's own properties):
+// tests/mutants/notes.md lists the properties and the code that checks them. These are checked too:
 //
 // * a part of a snapshot that is altered on its way is refused by its checksum, and the snapshot is
 //   sent again: SimTransport::Transfer::take, SimChecks::restored
@@ -35,23 +35,9 @@
 //   member (never two at a time; what it had acknowledged still counts). A second process with the
 //   ID of a member is refused likewise, and the member goes on: SimChecks::let_in,
 //   SimTraffic::on_message, on_peer
-// * in a session each command has at most one effect, and all its copies get the same answer. In
-//   three of four runs with the state in memory half of the clients propose until they are
-//   answered, through changing nodes, at times two at once: SimChecks::check_in_session,
-//   SimClients::command_applied
-// * no client is told of something that comes before what was known when it asked:
-//   SimClients::succeeded
-// * each list is linearizable as its clients saw it: check_linearizable
-// * after the faults, with odd seeds while a few voters stay dead, mute or deaf: a leader within
-//   ten of the longest election timeouts, a commit on all members within twenty, every request
-//   answered, 50 successful requests per client and simulated minute, equal states: SimRecovery
-// * what waits to be sent to a peer stays within the limit of its kind, or is one message:
-//   SimTransport::send
 // * what was answered, refused or lost counts no more: in the end each member takes as many
 //   proposals and reads at once as a new one (each limit is small on some seeds, no two are equal):
 //   check_limits
-// * no spin: without requests at most 30 events per node and tick, and
-//   never 100,000 at one moment: SimRecovery::check_idle, SimClock
 // * leaders stay: without faults the first one that all follow (property/quiet_hour: a simulated
 //   hour at half load). Where a plan only cuts paths, with pre-vote, check-quorum and three voters
 //   or more: no leader goes because of one path that is cut one way, and at most two because of
