@@ -24,7 +24,7 @@ struct PlacementOptions {
   /// The number of groups, at most 100,000. Raising it adds groups, and lowering it removes none.
   std::uint64_t groups = 0;
   /// The number of replicas of each group, from 1 to 9. Groups have fewer while there are too few
-  /// hosts. Lowering it removes no replica that works.
+  /// hosts. Lowering it removes replicas once all hosts have the new value.
   std::uint32_t replicas = 3;
   /// The ID of the first group. The others follow it.
   GroupId first_group = {};

@@ -1,5 +1,7 @@
 #include "placement/host_list.hpp"
 
+#include <algorithm>
+
 #include "base/records.hpp"
 
 namespace raftkit::placement {
@@ -31,6 +33,7 @@ void HostList::apply(const ListChange& change) {
   }
   is_paused = change.paused.value_or(is_paused);
   is_begun = change.begun.value_or(is_begun);
+  most_replicas = std::max(most_replicas, change.most_replicas.value_or(0));
 }
 
 std::string HostList::name_of(NodeId host) const {

@@ -55,6 +55,7 @@ struct ListChange {
   std::map<GroupId, ListedGroup> placed = {};
   std::optional<bool> paused = {};
   std::optional<bool> begun = {};
+  std::optional<std::size_t> most_replicas = {};
 
   static auto fields(auto& self) {
     return std::tie(self.described,
@@ -64,7 +65,8 @@ struct ListChange {
                     self.added,
                     self.placed,
                     self.paused,
-                    self.begun);
+                    self.begun,
+                    self.most_replicas);
   }
 };
 
@@ -74,12 +76,14 @@ struct HostList {
   std::map<GroupId, ListedGroup> groups = {};  ///< with kHostListGroup
   bool is_paused = false;
   bool is_begun = false;  ///< It has the first groups, so a group that it lacks is a new one.
+  std::size_t most_replicas = 0;  ///< the highest PlacementOptions::replicas of any coordinator
 
   void apply(const ListChange& change);
   [[nodiscard]] std::string name_of(NodeId host) const;
 
   static auto fields(auto& self) {
-    return std::tie(self.version, self.hosts, self.groups, self.is_paused, self.is_begun);
+    return std::tie(
+        self.version, self.hosts, self.groups, self.is_paused, self.is_begun, self.most_replicas);
   }
 };
 using HostListPtr = std::shared_ptr<const HostList>;

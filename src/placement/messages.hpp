@@ -64,6 +64,7 @@ struct HostReport {
   std::map<GroupId, LedGroup> led = {};
   std::vector<Order> working = {};
   std::map<NodeId, Member> unlisted = {};  ///< hosts of the groups that it leads
+  std::size_t replicas = 0;                ///< its PlacementOptions::replicas; 0 from raftkit 0.6.0
 
   static auto fields(auto& self) {
     return std::tie(self.self,
@@ -74,7 +75,8 @@ struct HostReport {
                     self.stored,
                     self.led,
                     self.working,
-                    self.unlisted);
+                    self.unlisted,
+                    self.replicas);
   }
 };
 

@@ -15,6 +15,7 @@ Plan make_plan(const HostList& list, const Survey& survey, const Rules& rules) {
 Plan Planner::run() && {
   review_hosts();
   if (!list_.is_begun) begin();
+  if (rules_.replicas > list_.most_replicas) plan_.change.most_replicas = rules_.replicas;
   for (const auto& [id, seen] : survey_.groups)
     review_group(id, seen);
   for (const auto& [id, group] : list_.groups) {
@@ -26,7 +27,8 @@ Plan Planner::run() && {
     std::stable_partition(groups_.begin(), groups_.end(), [](const Group& each) {
       return each.id == kHostListGroup;
     });
-    for (const auto step : {&Planner::continue_move, &Planner::heal, &Planner::vacate}) {
+    for (const auto step :
+         {&Planner::continue_move, &Planner::heal, &Planner::vacate, &Planner::shed}) {
       for (Group& group : groups_)
         (this->*step)(group);
     }

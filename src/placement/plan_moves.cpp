@@ -14,7 +14,12 @@ using Kind = Order::Kind;
 std::size_t Planner::wanted(GroupId group) const {
   if (group != kHostListGroup) return rules_.replicas;
   const std::size_t machines = spread_.count_machines(active_);
-  return machines >= 5 ? 5 : std::min<std::size_t>(std::max(machines, rules_.replicas), 3);
+  // In the zones a, a, a, b and c, three voters survive the loss of any zone, and five do not.
+  const bool has_room_for_five =
+      spread_.count_zones(active_) < 3 || spread_.count_places(active_, 2) >= 5;
+  return machines >= 5 && has_room_for_five
+             ? 5
+             : std::min<std::size_t>(std::max(machines, rules_.replicas), 3);
 }
 
 bool Planner::is_broken_for(const Group& group, NodeId host, std::uint64_t ticks) const {
@@ -111,6 +116,32 @@ void Planner::replace(Group& group, NodeId from) {
 
 // --- what is better elsewhere
 
+/// Returns the voter whose zone has the most others, and of those the one with the highest load.
+NodeId Planner::most_crowded(const Group& group) {
+  return std::ranges::max(group.voters, {}, [&](NodeId host) {
+    return std::pair(spread_.crowding(host, without(group.voters, host)), spread_.load[host]);
+  });
+}
+
+/// One host with a wrong value must not remove replicas once it coordinates, so all must agree. A
+/// group that had more voters before the cluster took it over keeps them.
+void Planner::shed(Group& group) {
+  const std::size_t voters = group.voters.size();
+  const auto agrees = [this](NodeId host) {
+    const auto& report = survey_.hosts.at(host).report;
+    return report && report->replicas == rules_.replicas;
+  };
+  if (!is_calm_ || group.is_busy || !group.is_whole || voters <= wanted(group.id) ||
+      (group.id != kHostListGroup && voters > list_.most_replicas) ||
+      std::ranges::any_of(group.seen->led.members, &SeenMember::is_witness) ||
+      !std::ranges::all_of(active_, agrees))
+    return;
+  const NodeId from = most_crowded(group);
+  if (group.id != kHostListGroup) --spread_.load[from];
+  wait(group.id, "a change is under way");
+  order(group, Kind::remove, from);
+}
+
 void Planner::separate(Group& group, std::size_t zones) {
   if (!is_calm_ || group.is_busy || !group.is_whole || !has_room() ||
       !spread_.could_improve(group.voters, zones))
@@ -118,9 +149,7 @@ void Planner::separate(Group& group, std::size_t zones) {
   const auto crowding_of = [&](NodeId host, NodeId leaving) {
     return spread_.crowding(host, without(group.voters, leaving));
   };
-  const NodeId from = std::ranges::max(group.voters, {}, [&](NodeId host) {
-    return std::pair(crowding_of(host, host), spread_.load[host]);
-  });
+  const NodeId from = most_crowded(group);
   const NodeId to = target_for(group, from, targets_);
   if (to != NodeId{0} && crowding_of(to, from) < crowding_of(from, from))
     return begin_move(group, from, to);

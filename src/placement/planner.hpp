@@ -48,6 +48,8 @@ class Planner {
   void heal(Group& group);
   void vacate(Group& group);
   void replace(Group& group, NodeId from);
+  [[nodiscard]] NodeId most_crowded(const Group& group);
+  void shed(Group& group);
   void separate(Group& group, std::size_t zones);
   [[nodiscard]] bool even_out_one();
   void even_out_leaders();

@@ -42,6 +42,16 @@ bool Spread::could_improve(const Hosts& hosts, std::size_t zones) const {
          });
 }
 
+std::size_t Spread::count_places(const Hosts& hosts, std::size_t most) const {
+  std::map<std::string_view, Hosts> zones;
+  for (const NodeId host : hosts)
+    zones[list_.hosts.at(host).zone].push_back(host);
+  std::size_t places = 0;
+  for (const auto& [zone, its] : zones)
+    places += zone.empty() ? count_machines(its) : std::min(count_machines(its), most);
+  return places;
+}
+
 std::size_t Spread::count(const Hosts& hosts, std::string ListedHost::*name) const {
   std::set<std::string_view> named;
   return static_cast<std::size_t>(std::ranges::count_if(hosts, [&](NodeId host) {

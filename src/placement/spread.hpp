@@ -33,6 +33,8 @@ class Spread {
   [[nodiscard]] std::size_t count_machines(const Hosts& hosts) const {
     return count(hosts, &ListedHost::machine);
   }
+  /// Returns how many replicas of a group the hosts can take, if no zone gets more than `most`.
+  [[nodiscard]] std::size_t count_places(const Hosts& hosts, std::size_t most) const;
 
   std::map<NodeId, std::int64_t>
       load;  ///< the replicas that each host has when all moves have ended

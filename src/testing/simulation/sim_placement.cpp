@@ -304,6 +304,11 @@ void SimPlacement::check_places() const {
     require(has_enough && used.size() == group.membership().members.size(),
             "placement: a group does not have its voters on active hosts",
             world_.describe());
+    const auto is_fatal = [&](std::uint32_t zone) { return 2 * used.count(zone) >= used.size(); };
+    require(zones.size() < 3 || used.size() < 3 || (id != kHostListGroup && replicas != 3) ||
+                std::ranges::none_of(zones, is_fatal),
+            "placement: a group would not survive the loss of a zone",
+            world_.describe());
     const std::size_t wanted =
         world_.settings.are_zones_machines ? used.size() : std::min(zones.size(), used.size());
     require(std::set(used.begin(), used.end()).size() == wanted,

@@ -135,6 +135,24 @@ TEST_CASE("Named founders make a list only in a cluster that has none") {
   wait_until([&] { return must(cluster[0].replica(kHostListGroup).locate()).size() == 2; });
 }
 
+TEST_CASE("A lower number of replicas takes effect when all hosts have it") {
+  Cluster cluster(2);
+  cluster.placement.replicas = 2;
+  cluster.add(0);
+  count_to(cluster.add(1), 1);
+  cluster.await_replicas(0, kGroups);
+
+  cluster.placement.replicas = 1;
+  for (const std::size_t each : {0U, 1U}) {
+    cluster.stop(each);
+    cluster.add(each);
+  }
+
+  cluster.await_replicas(0, kGroups / 2);
+  cluster.await_replicas(1, kGroups / 2);
+  count_to(cluster[0], 2);
+}
+
 TEST_CASE("A call or a higher number in the options adds groups") {
   Cluster cluster(1);
   Service& host = cluster.add(0);

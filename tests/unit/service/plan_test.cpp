@@ -34,6 +34,8 @@ struct Situation {
   std::set<std::uint64_t> full = {};
   std::uint64_t stale = 0;            ///< still stores a removed replica of group 1
   std::uint64_t avoided = 0;          ///< A move of group 2 to it has just been called off.
+  std::uint64_t dissenter = 0;        ///< It has another number of replicas.
+  Numbers list = {};                  ///< the voters of the list of hosts, if its leader reports
   std::string zones = {};             ///< a letter for each host
   std::uint64_t ticks = kGraceTicks;  ///< for which all this has lasted
   bool is_paused = false;
@@ -47,7 +49,8 @@ struct Case {
 };
 
 placement::HostList list_of(const Situation& given) {
-  placement::HostList list{.version = {}, .is_paused = given.is_paused, .is_begun = true};
+  placement::HostList list{
+      .version = {}, .is_paused = given.is_paused, .is_begun = true, .most_replicas = 4};
   for (std::uint64_t host = 1; host <= given.hosts; ++host) {
     list.hosts[NodeId{host}] = {{.id = NodeId{host}},
                                 given.zones.empty() ? "" : given.zones.substr(host - 1, 1),
@@ -60,6 +63,10 @@ placement::HostList list_of(const Situation& given) {
       group.hosts.push_back(NodeId{host});
     list.groups.emplace(GroupId{list.groups.size() + 1}, std::move(group));
   }
+  for (const std::uint64_t host : given.list) {
+    list.groups[kHostListGroup].stage = placement::Stage::placed;
+    list.groups[kHostListGroup].hosts.push_back(NodeId{host});
+  }
   return list;
 }
 
@@ -67,8 +74,10 @@ placement::Survey::Round round_of(const Situation& given,
                                   const placement::HostList& list,
                                   std::uint64_t now) {
   placement::Survey::Round round{now, {}, {}};
-  for (const auto& [id, host] : list.hosts)
+  for (const auto& [id, host] : list.hosts) {
     round.reports[id] = {host, list.version, !given.full.contains(id.value)};
+    round.reports[id].replicas = id.value == given.dissenter ? 4 : 3;
+  }
   for (const auto& [id, group] : list.groups) {
     placement::LedGroup& led = round.reports[group.hosts.front()].led[id];
     led.term = Term{1};
@@ -104,8 +113,8 @@ std::string text_of(const placement::Plan& plan) {
   for (const auto& [host, orders] : plan.orders) {
     for (const placement::Order& each : orders) {
       text += kinds.at(static_cast<std::size_t>(each.kind));
-      text += " " + std::to_string(each.group.value) + " " + std::to_string(each.from.value) + ">" +
-              std::to_string(each.to.value) + ";";
+      text += " " + (each.group == kHostListGroup ? "list" : std::to_string(each.group.value)) +
+              " " + std::to_string(each.from.value) + ">" + std::to_string(each.to.value) + ";";
     }
   }
   return text;
@@ -143,6 +152,25 @@ TEST_CASE("The placement orders what each situation needs", "[placement]") {
       {"a retired host", {.retired = {2}, .ticks = 1}, "move 1 2>4;"},
       {"too few voters", {.hosts = 3, .voters = {{1, 2}}}, "move 1 0>3;"},
       {"a retired voter too many", {.voters = {{1, 2, 3, 4}}, .retired = {4}}, "remove 1 4>0;"},
+      {"a lowered number of replicas",
+       {.voters = {{1, 2, 3, 4}}, .zones = "abcb"},
+       "remove 1 2>0;"},
+      {"a host with the higher number", {.voters = {{1, 2, 3, 4}}, .dissenter = 4}, ""},
+      {"a voter too many, and one away",
+       {.voters = {{1, 2, 3, 4}}, .silent = {4}, .ticks = kGraceTicks - 1},
+       ""},
+      {"more voters than the cluster has ever wanted",
+       {.hosts = 5, .voters = {{1, 2, 3, 4, 5}}},
+       ""},
+      {"a list on four hosts",
+       {.voters = {}, .list = {1, 2, 3, 4}, .zones = "bcaa"},
+       "remove list 3>0;"},
+      {"a list on five hosts",
+       {.hosts = 5, .voters = {}, .list = {1, 2, 3, 4, 5}, .zones = "bcaab"},
+       ""},
+      {"a list with three of five voters in one zone",
+       {.hosts = 5, .voters = {}, .list = {1, 2, 3, 4, 5}, .zones = "bcaaa"},
+       "remove list 3>0;"},
       {"a move that was interrupted", {.learner = 4}, "move 1 3>4;"},
       {"a move whose target has just failed",
        {.learner = 4, .silent = {4}, .ticks = kSteadyTicks},
