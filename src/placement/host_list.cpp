@@ -11,14 +11,17 @@ void HostList::apply(const ListChange& change) {
     ListedHost& own = hosts[given.member.id];
     // A host that has lost its disk must not take the place of the one that it was.
     if (own.member.store != StoreId{0} && own.member.store != given.member.store) continue;
+    if (std::erase(departed, given.member.id) > 0) own.is_retired = true;
     own = {given.member, given.zone, given.machine, own.is_retired, own.is_dead};
   }
   for (auto& [id, host] : hosts) {
     if (change.retired.contains(id)) host.is_retired = change.retired.at(id);
     if (change.dead.contains(id)) host.is_dead = change.dead.at(id);
   }
-  for (const NodeId id : change.forgotten)
+  for (const NodeId id : change.forgotten) {
+    if (hosts.contains(id) && hosts.at(id).is_retired) departed.push_back(id);
     hosts.erase(id);
+  }
   for (const auto& [id, group] : change.added) {
     ListedGroup& own = groups.try_emplace(id, group).first->second;
     // Only the first plan knows whether a group comes from a backup, or exists already.

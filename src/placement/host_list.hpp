@@ -76,14 +76,20 @@ struct HostList {
   std::map<GroupId, ListedGroup> groups = {};  ///< with kHostListGroup
   bool is_paused = false;
   bool is_begun = false;  ///< It has the first groups, so a group that it lacks is a new one.
-  std::size_t most_replicas = 0;  ///< the highest PlacementOptions::replicas of any coordinator
+  std::size_t most_replicas = 0;      ///< the highest PlacementOptions::replicas of any coordinator
+  std::vector<NodeId> departed = {};  ///< hosts that were forgotten while they were retired
 
   void apply(const ListChange& change);
   [[nodiscard]] std::string name_of(NodeId host) const;
 
   static auto fields(auto& self) {
-    return std::tie(
-        self.version, self.hosts, self.groups, self.is_paused, self.is_begun, self.most_replicas);
+    return std::tie(self.version,
+                    self.hosts,
+                    self.groups,
+                    self.is_paused,
+                    self.is_begun,
+                    self.most_replicas,
+                    self.departed);
   }
 };
 using HostListPtr = std::shared_ptr<const HostList>;

@@ -209,6 +209,20 @@ TEST_CASE("The placement evens out replicas, and separates those of one zone", "
   CHECK((situation.zones.empty() || moves.front().from != NodeId{3}));
 }
 
+TEST_CASE("A host that returns after it was forgotten is retired if it was", "[placement]") {
+  placement::HostList list = list_of({.retired = {4}});
+  const std::vector<placement::ListedHost> hosts = {{{NodeId{3}}}, {{NodeId{4}}}};
+
+  list.apply({.forgotten = {NodeId{3}, NodeId{4}}});
+  list.apply({.described = hosts});
+
+  CHECK_FALSE(list.hosts.at(NodeId{3}).is_retired);
+  CHECK(list.hosts.at(NodeId{4}).is_retired);
+  list.apply({.retired = {{NodeId{4}, false}}});
+  list.apply({.described = hosts});
+  CHECK_FALSE(list.hosts.at(NodeId{4}).is_retired);
+}
+
 TEST_CASE("A host that joins 30 others gets its share of 1,000 groups in few moves",
           "[placement]") {
   Situation situation{.hosts = 31, .voters = {}};
