@@ -51,9 +51,15 @@ Operation::Outcome Operation::back_up() {
         if (const std::uint64_t mebibytes = own.done_bytes >> 20U; mebibytes > 0)
           progress(std::to_string(mebibytes) + " MiB are written");
       }};
-  if (target_.cluster != nullptr && !request_.group)
-    return done(placement::back_up_cluster(*target_.cluster, word(1), options, stop_),
-                "All groups are saved in " + word(1) + ".");
+  if (target_.cluster != nullptr && !request_.group) {
+    const auto listed = placement::back_up_cluster(*target_.cluster, word(1), options, stop_);
+    if (!listed) return listed.error();
+    return done({},
+                *listed == placement::ListedBy::quorum
+                    ? "All groups are saved in " + word(1) + "."
+                    : "The known groups are saved in " + word(1) + ": " +
+                          placement::kUnconfirmedList + ".");
+  }
   if (auto found = find_replica(); !found) return std::move(found).error();
   // A member that lags must not miss acknowledged writes. Without a quorum, its copy is still worth
   // saving.

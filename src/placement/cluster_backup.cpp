@@ -200,23 +200,26 @@ Result<void> Manifest::verify(storage::Disk& disk,
                path + " is damaged, or belongs to another group or backup: copy it again");
 }
 
-Result<void> back_up_cluster(Placement& cluster,
-                             const std::string& directory,
-                             const BackupOptions& options,
-                             const std::stop_token& stop) {
+Result<ListedBy> back_up_cluster(Placement& cluster,
+                                 const std::string& directory,
+                                 const BackupOptions& options,
+                                 const std::stop_token& stop) {
   storage::Disk& disk = options.disk == nullptr ? storage::posix_disk() : *options.disk;
-  // The list must be the newest one, or a group could be left out.
+  // An older list could lack a group. But without a quorum, an operator wants a backup most.
   const detail::Awaited<void> listed;
   cluster.change({}, {listed, cluster.executor()});
-  auto done = listed.wait(stop);
-  if (!done && done.error() == Errc::commit_unknown)
-    return Error(Errc::no_leader, "the list of hosts has no quorum");
-  if (done) done = disk.create_directories(directory);
+  const bool is_confirmed = listed.wait(stop, 10 * cluster.election_timeout()).has_value();
+  if (stop.stop_requested()) return Errc::stopped;
+  auto done = disk.create_directories(directory);
   const auto lock = done ? disk.lock(directory + "/lock") : done.error();
   if (!lock) return lock.error();
   done = write_groups(cluster, directory, {&disk, options.progress}, stop);
   tidy_up(disk, directory);
-  if (done) return done;
+  if (done && is_confirmed) return ListedBy::quorum;
+  if (done) {
+    cluster.log().log(LogLevel::warn, "backup_list_unconfirmed", kUnconfirmedList);
+    return ListedBy::this_host;
+  }
   std::string why = done.error().message();
   for (const std::string& reason : cluster.status().waiting)
     why += "; " + reason;

@@ -30,10 +30,16 @@ struct Manifest {
   std::map<GroupId, std::string> hashes;  ///< of the files
 };
 
+/// Who has said which groups a backup needs.
+enum class ListedBy : std::uint8_t { quorum, this_host };
+inline constexpr const char* kUnconfirmedList =
+    "the list of hosts has no quorum, so the backup lacks any group that was added after this host "
+    "last heard from it";
+
 /// Implements Service::backup_cluster(). Blocks.
-[[nodiscard]] Result<void> back_up_cluster(Placement& cluster,
-                                           const std::string& directory,
-                                           const BackupOptions& options,
-                                           const std::stop_token& stop = {});
+[[nodiscard]] Result<ListedBy> back_up_cluster(Placement& cluster,
+                                               const std::string& directory,
+                                               const BackupOptions& options,
+                                               const std::stop_token& stop = {});
 
 }  // namespace raftkit::placement

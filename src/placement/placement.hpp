@@ -24,6 +24,10 @@ class Placement final : public runtime::HostLayer {
   Placement(runtime::GroupManager& host, Setup setup) : site_(host, std::move(setup)) {}
 
   [[nodiscard]] const boost::asio::any_io_executor& executor() const { return site_.executor(); }
+  [[nodiscard]] LogSink& log() const { return site_.log(); }
+  [[nodiscard]] std::chrono::milliseconds election_timeout() const {
+    return site_.election_timeout();
+  }
   void propose(GroupId group,
                Bytes command,
                const SessionClientOptions& options,

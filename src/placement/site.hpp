@@ -40,7 +40,9 @@ class Site {
   [[nodiscard]] std::chrono::nanoseconds clock() const {
     return std::chrono::nanoseconds(engine_.now());
   }
-  /// Returns the election timeout.
+  [[nodiscard]] std::chrono::milliseconds election_timeout() const {
+    return manager_.options().election_timeout;
+  }
   [[nodiscard]] std::uint64_t timeout_ticks() const {
     return engine_.options().hub.election_timeout_ticks;
   }

@@ -132,7 +132,8 @@ Result<void> Service::backup_cluster(const std::string& directory, const BackupO
   placement::Placement* cluster = service_->cluster();
   if (cluster == nullptr) return not_placed();
   if (auto allowed = detail::Callee{service_.get()}.check_may_block(); !allowed) return allowed;
-  return placement::back_up_cluster(*cluster, directory, options);
+  const auto written = placement::back_up_cluster(*cluster, directory, options);
+  return written ? Result<void>() : written.error();
 }
 
 }  // namespace raftkit

@@ -222,6 +222,20 @@ std::vector<std::filesystem::path> back_up(const std::string& directory) {
   return files;
 }
 
+TEST_CASE("A backup needs the quorums of the groups, but not that of the list of hosts") {
+  const TemporaryDirectory root;
+  Cluster cluster(1);
+  count_to(cluster.add(0), 1);
+  wait_until([&] { return must(cluster[0].cluster_status()).groups.size() == kGroups; });
+  must(cluster[0].erase_replica(kHostListGroup));
+
+  must(cluster[0].backup_cluster(root / "backup"));
+
+  Cluster restored(1);
+  restored.backup = root / "backup";
+  count_to(restored.add(0), 2);
+}
+
 TEST_CASE("A cluster of another size starts from a backup, but not while a file is wrong") {
   const TemporaryDirectory root;
   Cluster cluster(3);
