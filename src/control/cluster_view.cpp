@@ -143,7 +143,7 @@ std::uint64_t GroupView::lag_of(const MemberReport& member) const {
 bool GroupView::has_quorum() const {
   const auto runs = [this](const MemberReport& member) {
     const ReplicaReport* own = report_of(member);
-    return member.is_voter && own != nullptr && !own->members.empty();
+    return member.is_voter && own != nullptr && !own->members.empty() && !own->is_left_behind;
   };
   return 2 * std::ranges::count_if(newest.members, runs) >
          std::ranges::count(newest.members, true, &MemberReport::is_voter);

@@ -43,6 +43,7 @@ struct ReplicaReport {
   Index applied = {};
   std::uint32_t level = 0;
   std::vector<MemberReport> members = {};  ///< empty if the replica does not run
+  bool is_left_behind = false;             ///< by a recovery
 
   static auto fields(auto& self) {
     return std::tie(self.id,
@@ -56,7 +57,8 @@ struct ReplicaReport {
                     self.commit,
                     self.applied,
                     self.level,
-                    self.members);
+                    self.members,
+                    self.is_left_behind);
   }
 };
 

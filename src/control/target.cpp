@@ -96,7 +96,15 @@ HostReport Target::make_report() const {
   for (const auto& group : engine->groups()) {
     const NodeStatus& status = group->status().latest();
     if (status.membership == nullptr) continue;
-    report.replicas[group->id()] = report_of(status);
+    ReplicaReport& replica = report.replicas[group->id()] = report_of(status);
+    if (cluster != nullptr && cluster->is_left_behind(group->id())) {
+      replica.is_left_behind = true;
+      replica.leader = {};
+      replica.problem =
+          "a recovery has left the replica behind, so it serves no call. If you want its writes, "
+          "run `raftkit-ctl backup FILE --group ID` there. Then run `raftkit-ctl erase --group ID` "
+          "there";
+    }
     report.has_failed = status.failure.has_value();
     for (const Member& each : status.membership->members) {
       if (Member& known = report.hosts[each.host_id()]; known.name.empty())

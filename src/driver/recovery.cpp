@@ -475,10 +475,8 @@ Result<Recovered> recover(LogStorage& log,
   return recover_intact_part(log, found, options, whole.error());
 }
 
-Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
-                                                    GroupId group,
-                                                    const Member& self,
-                                                    Fence fence) {
+Result<std::optional<PersistBatch>> plan_to_survive(
+    LogStorage& log, GroupId group, const Member& self, Fence fence, std::uint64_t known_era) {
   const NodeId survivor = self.id;
   const auto loaded = log.load(group);
   if (!loaded) return loaded.error();
@@ -504,7 +502,7 @@ Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
       !base::Verdict::in_vote((*loaded)->hard_state.voted_for))
     return std::optional<PersistBatch>();
 
-  const Term term = (*loaded)->hard_state.term;
+  const Term term = std::max((*loaded)->hard_state.term, Term{known_era << kEraShift});
   Decree decree(
       group, {fence == Fence::by_era ? next_era(term) : term, (*loaded)->last}, newest->members);
   Result<void> added;

@@ -84,11 +84,15 @@ enum class Fence : std::uint8_t { by_cluster_id, by_era };
 /// are gone for good. All that the log holds is committed then, since any of it may have been
 /// acknowledged. A member that the log removes is added again, at the peer URLs of `self` unless
 /// the log still knows its own. Nothing if the committed log leaves it the only one already,
-/// and needs neither a new era nor the end of a verdict.
+/// and needs neither a new era nor the end of a verdict. A new era is also above `known_era`.
 /// Errors: those of the log · corrupt_data · invalid_argument: it was added and has no data yet ·
 /// is_witness.
 [[nodiscard]] Result<std::optional<PersistBatch>> plan_to_survive(
-    LogStorage& log, GroupId group, const Member& self, Fence fence = Fence::by_cluster_id);
+    LogStorage& log,
+    GroupId group,
+    const Member& self,
+    Fence fence = Fence::by_cluster_id,
+    std::uint64_t known_era = 0);
 
 /// What a log says about its own member.
 struct StoredMember {

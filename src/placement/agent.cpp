@@ -125,7 +125,7 @@ HostReport Agent::make_report() {
 LedGroup Agent::describe(hub::HostedReplica& leader, HostReport& report) const {
   const driver::Driver& own = leader.driver();
   const Membership& members = *own.membership();
-  LedGroup led{own.term(), own.members_since(), members.is_joint()};
+  LedGroup led{own.term(), own.members_since(), members.is_joint(), {}, history_of(own)};
   for (const Member& member : members.members) {
     const NodeId host = member.host_id();
     if (!site_.list().hosts.contains(host))

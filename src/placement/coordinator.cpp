@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/records.hpp"
+#include "driver/peers/era.hpp"
 
 namespace raftkit::placement {
 
@@ -43,7 +44,8 @@ void Coordinator::poll() {
     const Poll request{listed.member.store,
                        has_list ? Bytes() : encoded,
                        std::move(plan_.orders[id]),
-                       plan_.overview};
+                       plan_.overview,
+                       list->version};
     site_.requests().ask(id,
                          runtime::Topic::poll,
                          base::encode_record(request),
@@ -61,6 +63,9 @@ void Coordinator::poll() {
 
 void Coordinator::decide() {
   round_.now = site_.now();
+  for (const auto& [host, report] : round_.reports) {
+    if (driver::era_of(report.list_version.term) > driver::era_of(term_)) site_.ask_for_list(host);
+  }
   for (const auto& [id, listed] : planned_for_->hosts) {
     if (site_.requests().can_reach(id)) round_.heard.insert(id);
   }

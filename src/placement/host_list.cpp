@@ -39,6 +39,11 @@ void HostList::apply(const ListChange& change) {
   most_replicas = std::max(most_replicas, change.most_replicas.value_or(0));
 }
 
+History HostList::history_of(GroupId group) const {
+  const auto found = groups.find(group);
+  return found == groups.end() ? History() : found->second.history.value_or(History());
+}
+
 std::string HostList::name_of(NodeId host) const {
   const auto found = hosts.find(host);
   return found == hosts.end() || found->second.member.name.empty() ? to_string(host)

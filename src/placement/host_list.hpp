@@ -33,14 +33,29 @@ enum class Stage : std::uint8_t {
   placed = 2,
 };
 
+/// Tells the replicas of a recovered group from those that the recovery has left behind.
+struct History {
+  std::uint64_t founding_digest = 0;
+  std::uint64_t era = 0;
+
+  /// Eras say nothing about groups that were founded separately, such as a restored one.
+  [[nodiscard]] bool supersedes(const History& other) const {
+    return founding_digest == other.founding_digest && era > other.era;
+  }
+
+  static auto fields(auto& self) { return std::tie(self.founding_digest, self.era); }
+  friend bool operator==(const History&, const History&) = default;
+};
+
 struct ListedGroup {
   Stage stage = Stage::wanted;
   bool is_from_backup = false;
-  std::vector<NodeId> hosts = {};     ///< of its voters, as last seen
-  std::vector<Member> founders = {};  ///< until each has run or was replaced
+  std::vector<NodeId> hosts = {};       ///< of its voters, as last seen
+  std::vector<Member> founders = {};    ///< until each has run or was replaced
+  std::optional<History> history = {};  ///< since it was recovered
 
   static auto fields(auto& self) {
-    return std::tie(self.stage, self.is_from_backup, self.hosts, self.founders);
+    return std::tie(self.stage, self.is_from_backup, self.hosts, self.founders, self.history);
   }
   friend bool operator==(const ListedGroup&, const ListedGroup&) = default;
 };
@@ -80,6 +95,7 @@ struct HostList {
   std::vector<NodeId> departed = {};  ///< hosts that were forgotten while they were retired
 
   void apply(const ListChange& change);
+  [[nodiscard]] History history_of(GroupId group) const;
   [[nodiscard]] std::string name_of(NodeId host) const;
 
   static auto fields(auto& self) {

@@ -22,22 +22,25 @@ LocalCalls::Done replying(runtime::HostRequests::Reply reply) {
 
 void LocalCalls::serve() {
   using Reply = runtime::HostRequests::Reply;
-  site_.requests().serve(
-      runtime::Topic::propose, [this](NodeId, const Bytes& request, Reply reply) {
-        const auto call = base::decode_record<GroupCall>(request);
-        const auto inner = call ? decode_session_request(call->second) : call.error();
-        if (!inner) return reply(inner.error());
-        propose(call->first, inner->request, {}, replying(std::move(reply)));
-      });
-  site_.requests().serve(runtime::Topic::query, [this](NodeId, const Bytes& request, Reply reply) {
-    const auto call = base::decode_record<GroupCall>(request);
-    call ? query(call->first, call->second, replying(std::move(reply))) : reply(call.error());
-  });
+  for (const auto topic : {runtime::Topic::propose, runtime::Topic::query}) {
+    site_.requests().serve(topic, [this, topic](NodeId, const Bytes& request, Reply reply) {
+      const auto call = base::decode_record<GroupCall>(request);
+      if (!call) return reply(call.error());
+      const auto group = site_.running(call->group);
+      if (group != nullptr && call->history.supersedes(history_of(group->replica().driver())))
+        return replying(std::move(reply))({Errc::no_leader});
+      if (topic == runtime::Topic::query)
+        return query(call->group, call->payload, replying(std::move(reply)));
+      const auto inner = decode_session_request(call->payload);
+      if (!inner) return reply(inner.error());
+      propose(call->group, inner->request, {}, replying(std::move(reply)));
+    });
+  }
 }
 
 /// A replica that is cut off, or has missed its removal, would keep the caller waiting in vain.
 std::shared_ptr<runtime::Group> LocalCalls::usable(GroupId id) const {
-  auto group = site_.running(id);
+  auto group = site_.is_informed() ? site_.running(id) : nullptr;
   const hub::HostedReplica* replica = group == nullptr ? nullptr : group->replica().hosted();
   if (replica == nullptr) return nullptr;
   const driver::Driver& own = replica->driver();

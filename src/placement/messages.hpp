@@ -48,9 +48,10 @@ struct LedGroup {
   Index members_since;
   bool is_joint = false;
   std::vector<SeenMember> members = {};
+  std::optional<History> history = {};  ///< not from raftkit 0.6.0
 
   static auto fields(auto& self) {
-    return std::tie(self.term, self.members_since, self.is_joint, self.members);
+    return std::tie(self.term, self.members_since, self.is_joint, self.members, self.history);
   }
 };
 
@@ -99,14 +100,21 @@ struct Poll {
   Bytes list;     ///< empty if the receiver has it
   std::vector<Order> orders;
   Overview overview;
+  std::optional<EntryId> list_version = {};  ///< not from raftkit 0.6.0
 
   static auto fields(auto& self) {
-    return std::tie(self.store, self.list, self.orders, self.overview);
+    return std::tie(self.store, self.list, self.orders, self.overview, self.list_version);
   }
 };
 
 /// A proposal or a query for a replica on another host.
-using GroupCall = std::pair<GroupId, Bytes>;
+struct GroupCall {
+  GroupId group;
+  Bytes payload;
+  History history = {};  ///< in the caller's list, which may be newer than the receiver's
+
+  static auto fields(auto& self) { return std::tie(self.group, self.payload, self.history); }
+};
 
 struct Outcome {
   Errc error = {};

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/records.hpp"
+#include "driver/peers/era.hpp"
 
 namespace raftkit::placement {
 
@@ -84,11 +85,28 @@ void Placement::tick() {
     return;
   if (!polled_at_ || site_.now() > *polled_at_ + 5 * site_.timeout_ticks()) seek_list();
   if (site_.list().is_begun && !is_enlisting_) enlist();
+  maybe_erase_old_list();
+}
+
+/// It holds none of the application's data, and stands in the way of a new replica. It stays while
+/// the new list has only one copy.
+void Placement::maybe_erase_old_list() {
+  if (!site_.is_left_behind(kHostListGroup) ||
+      site_.list().groups.at(kHostListGroup).hosts.size() < 2)
+    return;
+  site_.log().log(LogLevel::info,
+                  "old_list_erased",
+                  "erasing a replica of the list of hosts that a recovery has left behind");
+  site_.order(kHostListGroup, {.only_if_stored = site_.catalog().member_of(kHostListGroup)});
 }
 
 Result<Bytes> Placement::on_poll(const Bytes& request) {
   const auto poll = base::decode_record<Poll>(request);
   if (!poll) return poll.error();
+  // The report tells a coordinator that a recovery has left behind about the newer list.
+  if (poll->list_version &&
+      driver::era_of(poll->list_version->term) < driver::era_of(site_.list().version.term))
+    return base::encode_record(agent_.make_report());
   if (poll->store != StoreId{0} && poll->store != site_.self().member.store &&
       site_.mark_impostor()) {
     const std::string advice =
@@ -114,12 +132,7 @@ void Placement::seek_list() {
   site_.read_list(Site::Freshness::local, [](bool) {});
   std::vector<NodeId> hosts = site_.links().hosts();
   std::erase_if(hosts, [this](NodeId host) { return !site_.requests().can_reach(host); });
-  if (hosts.empty()) return;
-  site_.requests().ask(hosts[++searches_ % hosts.size()],
-                       Topic::host_list,
-                       base::encode_record(site_.list().version),
-                       site_.timeout_ticks(),
-                       [this](const Result<Bytes>& reply) { site_.adopt(reply); });
+  if (!hosts.empty()) site_.ask_for_list(hosts[++searches_ % hosts.size()]);
 }
 
 void Placement::enlist() {

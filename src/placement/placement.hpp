@@ -42,17 +42,23 @@ class Placement final : public runtime::HostLayer {
   /// Gives the hosts of a group's voters, with the leader first if it is known.
   void locate(GroupId group, detail::Completion<Result<std::vector<Member>>> done);
   [[nodiscard]] ClusterStatus status() const;
+  /// As Site::is_left_behind(). Only on the strand.
+  [[nodiscard]] bool is_left_behind(GroupId group) const { return site_.is_left_behind(group); }
 
  private:
   void tick() override;
   [[nodiscard]] bool stop() override;
   void close() override;
+  [[nodiscard]] std::uint64_t era_of(GroupId group) const override {
+    return site_.list().history_of(group).era;
+  }
 
   void start();
   void start_list();
   [[nodiscard]] Result<Bytes> on_poll(const Bytes& request);
   void seek_list();
   void enlist();
+  void maybe_erase_old_list();
   void publish(const Overview& overview);
 
   Site site_;

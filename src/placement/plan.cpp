@@ -147,6 +147,9 @@ void Planner::review_group(GroupId id, const Survey::Group& seen) {
       if (member.is_voter) next.hosts.push_back(member.host);
     }
     if (std::ranges::all_of(seen.led.members, &SeenMember::has_run)) next.founders.clear();
+    if (const auto& history = seen.led.history;
+        history && !list_.history_of(id).supersedes(*history))
+      next.history = history->era > 0 ? history : std::nullopt;
     track(id, seen, next.hosts);
   } else if (next.stage == Stage::sought) {
     wait(id, "no listed host has a replica; call add_groups() if the group is a new one");

@@ -157,10 +157,10 @@ void Router::query(GroupId group,
 void Router::attempt_query(const GroupCall& call, std::uint64_t deadline, Answer done) {
   if (is_closed_ || (done.call() != nullptr && done.call()->has_ended()))
     return done(Errc::stopped);
-  const NodeId host = pick(call.first);
+  const NodeId host = pick(call.group);
   auto answered =
       [this, call, deadline, host, done = std::move(done)](const Outcome& outcome) mutable {
-        learn(call.first, host, outcome);
+        learn(call.group, host, outcome);
         if (outcome.error == Errc{}) return done(outcome.result);
         if (outcome.is_final) return done(Error(outcome.error, std::string(outcome.result.view())));
         if (site_.now() >= deadline)
@@ -169,15 +169,16 @@ void Router::attempt_query(const GroupCall& call, std::uint64_t deadline, Answer
           attempt_query(call, deadline, std::move(done));
         });
       };
-  host == site_.id() ? local_.query(call.first, call.second, std::move(answered))
+  host == site_.id() ? local_.query(call.group, call.payload, std::move(answered))
                      : ask(host, runtime::Topic::query, call, std::move(answered));
 }
 
 /// The other host answers within its own request_timeout, so this one only covers a lost reply.
-void Router::ask(NodeId host, runtime::Topic topic, const GroupCall& call, LocalCalls::Done done) {
+void Router::ask(NodeId host, runtime::Topic topic, GroupCall call, LocalCalls::Done done) {
+  call.history = site_.list().history_of(call.group);
   constexpr std::size_t envelope_bytes = 1'024;
   const std::size_t limit = site_.max_message_bytes();
-  if (limit > 0 && call.second.size() + envelope_bytes > limit)
+  if (limit > 0 && call.payload.size() + envelope_bytes > limit)
     return done({.error = Errc::command_too_large, .is_final = true});
   site_.requests().ask(
       host,

@@ -51,7 +51,7 @@ class Router {
             const runtime::SessionRoute::Terms& terms,
             runtime::SessionRoute::Done done);
   void attempt_query(const GroupCall& call, std::uint64_t deadline, Answer done);
-  void ask(NodeId host, runtime::Topic topic, const GroupCall& call, LocalCalls::Done done);
+  void ask(NodeId host, runtime::Topic topic, GroupCall call, LocalCalls::Done done);
   void after(std::uint64_t ticks, base::UniqueFunction<void()> then);
 
   Site& site_;

@@ -3,8 +3,13 @@
 #include <algorithm>
 
 #include "base/records.hpp"
+#include "driver/peers/era.hpp"
 
 namespace raftkit::placement {
+
+History history_of(const driver::Driver& replica) {
+  return {replica.membership()->founding_digest, driver::era_of(replica.term())};
+}
 
 Site::Site(runtime::GroupManager& host, Setup given)
     : manager_(host),
@@ -26,6 +31,32 @@ Rules Site::make_rules() const {
   for (const auto& [group, seed] : setup_.backup)
     made.first_groups[group].is_from_backup = true;
   return made;
+}
+
+/// Hosts 2 and 3 were lost, and host 1 was recovered. When they return, they are a quorum of the
+/// old history, and would acknowledge writes until their coordinator happens to poll host 1.
+void Site::tick() {
+  ++now_;
+  if (is_informed_) return;
+  const std::vector<NodeId> hosts = links().hosts();
+  for (const NodeId host : hosts) {
+    if (!requests().can_reach(host) || !has_answered_.try_emplace(host).second) continue;
+    ask_for_list(host, [this, host](bool is_answered) { has_answered_[host] = is_answered; });
+  }
+  is_informed_ = now_ >= 2 * timeout_ticks() || std::ranges::all_of(hosts, [this](NodeId host) {
+                   return has_answered_.contains(host) && has_answered_.at(host);
+                 });
+}
+
+void Site::ask_for_list(NodeId host, const std::function<void(bool)>& done) {
+  requests().ask(host,
+                 runtime::Topic::host_list,
+                 base::encode_record(list_->version),
+                 timeout_ticks(),
+                 [this, done](const Result<Bytes>& reply) {
+                   adopt(reply);
+                   done(reply || reply.error() == Errc::not_supported);
+                 });
 }
 
 void Site::adopt(const Result<Bytes>& encoded) {
@@ -67,8 +98,16 @@ void Site::connect() {
     engine_.hub().links().release(each);
 }
 
+bool Site::is_left_behind(GroupId group) const {
+  const History listed = list_->history_of(group);
+  const auto found = listed.era == 0 || engine_.is_finished() ? nullptr : engine_.find(group);
+  return found != nullptr && found->replica().driver().has_been_member() &&
+         listed.supersedes(history_of(found->replica().driver()));
+}
+
 std::shared_ptr<runtime::Group> Site::running(GroupId group) const {
-  auto found = engine_.is_finished() || is_impostor_ ? nullptr : engine_.find(group);
+  auto found = engine_.is_finished() || is_impostor_ || is_left_behind(group) ? nullptr
+                                                                              : engine_.find(group);
   return found != nullptr && found->replica().driver().takes_requests() ? found : nullptr;
 }
 

@@ -18,6 +18,8 @@ struct Setup {
   bool balances_leaders = true;
 };
 
+[[nodiscard]] History history_of(const driver::Driver& replica);
+
 /// The other parts of the placement reach single replicas through it, but neither the engine nor
 /// the manager of groups. Owner: the engine's strand, unless a method says otherwise.
 class Site {
@@ -35,7 +37,7 @@ class Site {
 
   // --- time and life
 
-  void tick() { ++now_; }
+  void tick();
   [[nodiscard]] std::uint64_t now() const { return now_; }  ///< in ticks
   [[nodiscard]] std::chrono::nanoseconds clock() const {
     return std::chrono::nanoseconds(engine_.now());
@@ -52,6 +54,8 @@ class Site {
   bool begin_stop() { return !std::exchange(is_stopping_, true); }
   bool mark_impostor() { return !std::exchange(is_impostor_, true); }
   [[nodiscard]] bool is_stopping() const { return is_stopping_; }
+  /// Returns whether the other hosts have had their chance to tell this one of a recovery.
+  [[nodiscard]] bool is_informed() const { return is_informed_; }
   [[nodiscard]] bool is_finished() const { return engine_.is_finished(); }
   /// Returns whether the list has this host's ID with another data directory.
   [[nodiscard]] bool is_impostor() const { return is_impostor_; }
@@ -77,6 +81,9 @@ class Site {
   /// Adopts the list of this host's replica. `done` learns whether there was one.
   enum class Freshness : std::uint8_t { local, linearizable };
   void read_list(Freshness freshness, const std::function<void(bool)>& done);
+  /// Adopts that host's list if it is newer. `done` learns whether it has answered.
+  void ask_for_list(
+      NodeId host, const std::function<void(bool)>& done = [](bool) {});
   void connect();
   [[nodiscard]] runtime::HostRequests& requests() { return engine_.host_requests(); }
   [[nodiscard]] const hub::Links& links() const { return engine_.hub().links(); }
@@ -84,7 +91,9 @@ class Site {
 
   // --- this host's replicas
 
-  /// Returns the group's replica if it runs here, and otherwise null.
+  /// Returns whether the list has a newer history than the group's replica here.
+  [[nodiscard]] bool is_left_behind(GroupId group) const;
+  /// Returns the group's replica if it runs here and is not left behind, and otherwise null.
   [[nodiscard]] std::shared_ptr<runtime::Group> running(GroupId group) const;
   /// The host keeps the replica's state machine for as long as the result exists.
   [[nodiscard]] std::shared_ptr<Node> borrow(GroupId group) const { return manager_.find(group); }
@@ -111,6 +120,8 @@ class Site {
   std::uint64_t now_ = 0;
   bool is_stopping_ = false;
   bool is_impostor_ = false;
+  bool is_informed_ = false;
+  std::map<NodeId, bool> has_answered_;  // of the hosts that were asked since the start
   HostListPtr list_ = std::make_shared<const HostList>();
   std::vector<PeerAddress> linked_;
 };

@@ -34,6 +34,8 @@ class HostLayer : public base::Interface {
   [[nodiscard]] virtual bool stop() = 0;
   /// Answers all callers, and lets go of the state machines, after Engine::close().
   virtual void close() = 0;
+  /// Returns the highest era that the group is known to have had. A recovery must exceed it.
+  [[nodiscard]] virtual std::uint64_t era_of(GroupId group) const = 0;
 };
 
 /// Owner: the engine's strand, unless a method says otherwise.

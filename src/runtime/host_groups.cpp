@@ -131,8 +131,8 @@ Result<SnapshotMeta> prepare_beginning(GroupOptions& options, GroupParts& parts,
   return beginning;
 }
 
-Result<void> survive(LogStorage& log, GroupId group, const Member& self) {
-  const auto plan = driver::plan_to_survive(log, group, self, driver::Fence::by_era);
+Result<void> survive(LogStorage& log, GroupId group, const Member& self, std::uint64_t known_era) {
+  const auto plan = driver::plan_to_survive(log, group, self, driver::Fence::by_era, known_era);
   if (!plan) return plan.error();
   return *plan ? log.write({&**plan, 1}) : Result<void>();
 }
@@ -255,8 +255,10 @@ void GroupManager::recover(Start& start) {
 
 /// Forcing cannot be undone, so it follows a first recovery that has checked the state machine.
 void GroupManager::force(Start& start) {
-  engine_->after_writes([this, &start] {
-    const auto call = [&] { return survive(engine_->log(), start.group, start.options.node.self); };
+  engine_->after_writes([this, &start, era = layer_ == nullptr ? 0 : layer_->era_of(start.group)] {
+    const auto call = [&] {
+      return survive(engine_->log(), start.group, start.options.node.self, era);
+    };
     then(start, base::no_throw(Errc::storage_failed, call), &GroupManager::recover);
   });
 }

@@ -204,6 +204,40 @@ TEST_CASE("A founding host on an empty directory founds nothing, and serves with
   count_to(cluster.add(2), 3);
 }
 
+/// Recovers all groups and the list of hosts from the replicas of this host.
+void recover(Service& host) {
+  for (const GroupId group : host.stored_groups())
+    must(host.start_replica(group, {.force_new_group = true}));
+  must(host.start_replica(kHostListGroup, {.force_new_group = true}));
+}
+
+TEST_CASE("Hosts that a recovery has left behind take their calls to the recovered groups") {
+  Cluster cluster(3);
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster.add(each);
+  count_to(cluster[0], 1);
+  wait_until([&] { return must(cluster[0].cluster_status()).waiting.empty(); });
+  cluster.stop(1);
+  cluster.stop(2);
+  // After two recoveries, one of an old replica must still begin the newest era.
+  recover(cluster[0]);
+  recover(cluster[0]);
+  count_to(cluster[0], 2);
+  wait_until([&] { return must(cluster[0].locate()).size() == 1; });
+
+  cluster.add(1);
+  count_to(cluster.add(2), 3);
+  count_to(cluster[1], 4);
+  count_to(cluster[0], 5);
+
+  cluster.stop(0);
+  recover(cluster[1]);
+  count_to(cluster[1], 2);
+  wait_until([&] { return must(cluster[2].locate()).at(0).id == cluster[1].self().id; });
+  count_to(cluster[2], 3);
+  count_to(cluster.add(0), 4);
+}
+
 /// Writes a backup twice, so that each group has two commands, and returns the groups' files.
 std::vector<std::filesystem::path> back_up(const std::string& directory) {
   Cluster cluster(2);
