@@ -73,6 +73,14 @@ Bytes extend_lineage(const Bytes& lineage, const Mark& mark) {
   return Bytes::copy_of(out.bytes());
 }
 
+std::optional<Mark> mark_at(const Bytes& lineage, Index index) {
+  std::optional<Mark> found;
+  for (const Mark& mark : marks_in(lineage)) {
+    if (mark.entry.index <= index) found = mark;
+  }
+  return found;
+}
+
 std::optional<Mark> find_difference(const History& one, const History& other) {
   if (one.lineage == other.lineage) return std::nullopt;
   const auto found = find_contradicted(one, other);

@@ -26,6 +26,9 @@ inline constexpr std::size_t kMaxLineageBytes = kMaxMarks * 27;
 [[nodiscard]] std::optional<Mark> mark_of(const Entry& entry);
 [[nodiscard]] Bytes extend_lineage(const Bytes& lineage, const Mark& mark);
 
+/// Returns the last mark up to `index`, unless the lineage does not reach back so far.
+[[nodiscard]] std::optional<Mark> mark_at(const Bytes& lineage, Index index);
+
 /// What a member knows about the leaders that have written its log.
 struct History {
   Bytes lineage;

@@ -548,7 +548,7 @@ Result<StoredMember> describe_stored(LogStorage& log, GroupId group, NodeId memb
   if (!loaded) return loaded.error();
   if (!*loaded) return Error(Errc::not_found, "the log was never written");
   const Membership& first = *(*loaded)->snapshot.membership;
-  StoredMember stored{(*loaded)->hard_state, first.founding_digest, {}};
+  StoredMember stored{(*loaded)->hard_state, first.founding_digest, {}, (*loaded)->snapshot};
   if (first.is_voter(member)) {
     stored.is_witness = first.is_witness(member);
     return stored;

@@ -100,6 +100,7 @@ struct StoredMember {
   std::uint64_t founding_digest = 0;
   std::optional<bool>
       is_witness;  ///< empty: it has joined, and has not received its membership yet
+  SnapshotMeta snapshot = {};
 };
 /// Errors: those of the log · not_found.
 [[nodiscard]] Result<StoredMember> describe_stored(LogStorage& log, GroupId group, NodeId member);

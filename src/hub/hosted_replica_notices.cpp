@@ -3,10 +3,29 @@
 #include <variant>
 
 #include "base/founders.hpp"
+#include "core/lineage.hpp"
 #include "driver/peers/era.hpp"
 #include "hub/hosted_replica.hpp"
 
 namespace raftkit::hub {
+
+namespace {
+
+/// A founder that starts without its volume, or from an old image, has the same founders and terms
+/// as the real group. Only the marks of its leaders differ.
+bool is_same_history(const Notice& inquiry, const driver::Driver& own) {
+  const Membership& members = *own.membership();
+  const std::uint64_t era = driver::era_of(own.term());
+  // Groups of 0.3.0 have no digest.
+  if (members.founding_digest == 0 || inquiry.founding_digest != members.founding_digest ||
+      driver::era_of(inquiry.term) != era)
+    return false;
+  // Two survivors that were both forced have the same era, and share the marks before it.
+  const auto mark = core::mark_at(members.lineage, inquiry.marked_index);
+  return mark ? mark->number == inquiry.mark && driver::era_of(mark->entry.term) == era : era == 0;
+}
+
+}  // namespace
 
 void HostedReplica::notify(NodeId member, NoticeKind kind, Index index, Errc error) {
   Notice notice{kind, group_, this->member(), member, driver_->term(), index, error};
@@ -79,6 +98,11 @@ void HostedReplica::on_notice(NodeId host, StoreId store, const Notice& notice) 
       if (admits(store, notice)) founding_.on_welcome(notice.from);
       return;
     case NoticeKind::refused: {
+      // A member that has lost its directory knows nothing of the members that joined later.
+      const Member* sender = driver_->membership()->find(notice.from);
+      if (notice.error == Errc::peer_not_found && sender != nullptr &&
+          sender->store != StoreId{0} && store != StoreId{0} && sender->store != store)
+        return;
       if (notice.error == Errc::cluster_mismatch) founding_.report_rival(notice.from);
       if (peer != nullptr) peer->has_refused = true;
       const std::string why = "member " + to_string(notice.from) +
@@ -166,8 +190,7 @@ void HostedReplica::invite(const Peer& peer) {
 }
 
 /// The sender's addition was committed before it asked, and IDs are not reused. A linearizable read
-/// that does not list it therefore proves its removal. That holds only within one history: not for
-/// a group that was founded again or forced.
+/// that does not list it therefore proves its removal. That holds only within one history.
 void HostedReplica::on_inquiry(NodeId host, const Notice& notice) {
   // Member 4 publishes itself before it has any data, and restarts. It knows no member to wake, and
   // its leader may sleep, because it takes member 4 for one that would.
@@ -176,17 +199,14 @@ void HostedReplica::on_inquiry(NodeId host, const Notice& notice) {
     set_absent(*peer, false);
     wake(WakeCause::peer);
   }
-  const Membership& members = *driver_->membership();
-  // Groups of 0.3.0 have no digest, and two survivors that were both forced have the same era.
-  const bool is_same_history = members.founding_digest != 0 &&
-                               notice.founding_digest == members.founding_digest &&
-                               driver::era_of(std::max(notice.term, driver_->term())) == 0;
-  if (!driver_->soft_state().leader || members.contains(notice.from) ||
-      (notice.index > Index{0} && !is_same_history))
-    return;
+  const auto is_removed = [this, notice] {
+    return !driver_->membership()->contains(notice.from) &&
+           (notice.index == Index{0} || is_same_history(notice, *driver_));
+  };
+  if (!driver_->soft_state().leader || !is_removed()) return;
   wake(WakeCause::caller);
-  input().read_index([this, host, notice](error_code failed, Index commit) {
-    if (failed || commit < notice.index || driver_->membership()->contains(notice.from)) return;
+  input().read_index([this, host, notice, is_removed](error_code failed, Index commit) {
+    if (failed || commit < notice.index || !is_removed()) return;
     context_.links.notify(host,
                           {NoticeKind::dismiss, group_, member(), notice.from, {}, notice.index});
   });

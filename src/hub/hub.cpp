@@ -190,7 +190,7 @@ void Hub::on_notices(NodeId host, StoreId store, const Bytes& bytes) {
 
 void Hub::on_notice(NodeId host, StoreId store, const Notice& notice) {
   if (notice.kind == NoticeKind::invite || notice.kind == NoticeKind::dismiss) {
-    context_.ports.on_placement(notice);
+    context_.ports.on_placement(host, notice);
   } else if (notice.kind == NoticeKind::inquire) {
     if (Replica* replica = find(notice.group)) replica->hosted()->on_inquiry(host, notice);
   } else if (Replica* replica = find_or_deny(host, notice)) {

@@ -20,6 +20,8 @@ void set_notice_field(Notice& notice, std::uint32_t field, std::uint64_t number)
   if (field == 9) notice.wants_welcome = number != 0;
   if (field == 10) notice.is_witness = number != 0;
   if (field == 11) notice.is_newcomer = number != 0;
+  if (field == 12) notice.mark = static_cast<std::uint32_t>(number);
+  if (field == 13) notice.marked_index = Index{number};
 }
 
 /// Returns nothing for a kind of a newer version.
@@ -64,6 +66,8 @@ Bytes encode(const Notices& notices) {
       writer.varint(9, notice.wants_welcome ? 1 : 0);
       writer.varint(10, notice.is_witness ? 1 : 0);
       writer.varint(11, notice.is_newcomer ? 1 : 0);
+      writer.varint(12, notice.mark);
+      writer.varint(13, notice.marked_index.value);
     });
   }
   return Bytes::copy_of(writer.bytes());

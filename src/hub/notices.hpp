@@ -54,6 +54,10 @@ struct Notice {
   bool is_witness = false;            ///< of `invite`
   bool is_newcomer =
       false;  ///< of `invite`: the member has promised nothing, so it may begin with no data
+  /// Of `inquire`: the sender's history has the mark with this number in force at `marked_index`.
+  /// That is 0 if it knows no mark, and from raftkit 0.6.0.
+  std::uint32_t mark = 0;
+  Index marked_index = {};
 
   friend bool operator==(const Notice&, const Notice&) = default;
 };

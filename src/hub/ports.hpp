@@ -67,7 +67,7 @@ class HostPorts : public base::Interface {
   virtual void set_alarm(std::uint32_t milliseconds) = 0;
 
   /// Another host has sent `invite` or `dismiss`. Only a host that owns its replicas acts on them.
-  virtual void on_placement(const Notice& /*notice*/) {}
+  virtual void on_placement(NodeId /*host*/, const Notice& /*notice*/) {}
   /// Returns why that replica has failed or could not start, or 0.
   [[nodiscard]] virtual Errc failure_of(const ReplicaId& /*replica*/) const { return {}; }
   virtual void observe(const HostEvent& event) = 0;

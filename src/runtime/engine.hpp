@@ -64,7 +64,7 @@ class EngineListener : public base::Interface {
   virtual void on_stopped(GroupId group) = 0;
   virtual void on_failed() = 0;
   /// As in hub::HostPorts.
-  virtual void on_placement(const hub::Notice& notice) = 0;
+  virtual void on_placement(NodeId host, const hub::Notice& notice) = 0;
   /// As in hub::HostPorts.
   [[nodiscard]] virtual Errc failure_of(const ReplicaId& replica) const = 0;
 };
@@ -188,7 +188,9 @@ class Engine final : private hub::HostPorts,
   void maintain(hub::LogMaintenance maintenance) override;
   void set_alarm(std::uint32_t milliseconds) override;
   void failed(const Error& error) override;
-  void on_placement(const hub::Notice& notice) override { listener_->on_placement(notice); }
+  void on_placement(NodeId host, const hub::Notice& notice) override {
+    listener_->on_placement(host, notice);
+  }
   [[nodiscard]] Errc failure_of(const ReplicaId& replica) const override {
     return listener_ == nullptr ? Errc{} : listener_->failure_of(replica);
   }

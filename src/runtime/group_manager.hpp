@@ -114,7 +114,7 @@ class GroupManager final : private EngineListener,
 
   // EngineListener
   void on_tick() override;
-  void on_placement(const hub::Notice& notice) override;
+  void on_placement(NodeId host, const hub::Notice& notice) override;
   [[nodiscard]] Errc failure_of(const ReplicaId& replica) const override;
   void on_status(const NodeStatus& status) override;
   void on_stopped(GroupId group) override;

@@ -170,8 +170,8 @@ void GroupManager::order(GroupId group, ReplicaOwner::Order order) {
       [this, group, order = std::move(order)]() mutable { owner_->add(group, std::move(order)); });
 }
 
-void GroupManager::on_placement(const hub::Notice& notice) {
-  if (owner_) in_strand([this, notice] { owner_->on_placement(notice); });
+void GroupManager::on_placement(NodeId host, const hub::Notice& notice) {
+  if (owner_) in_strand([this, host, notice] { owner_->on_placement(host, notice); });
 }
 
 Errc GroupManager::failure_of(const ReplicaId& replica) const {

@@ -6,10 +6,23 @@
 #include <utility>
 
 #include "base/no_throw.hpp"
+#include "core/lineage.hpp"
 #include "driver/peers/era.hpp"
 #include "runtime/group_manager.hpp"
 
 namespace raftkit::runtime {
+
+namespace {
+
+/// `members` must be as of `applied` or later.
+void add_mark(hub::Notice& inquiry, const MembershipPtr& members, Index applied) {
+  const auto mark = members == nullptr ? std::nullopt : core::mark_at(members->lineage, applied);
+  if (!mark) return;
+  inquiry.mark = mark->number;
+  inquiry.marked_index = applied;
+}
+
+}  // namespace
 
 std::shared_ptr<Node> ReplicaOwner::find(GroupId group) const {
   const std::lock_guard lock(mutex_);
@@ -338,6 +351,7 @@ void ReplicaOwner::doubt(const ReplicaId& replica, const driver::StoredMember& k
       state.commit,
       {},
       known.founding_digest};
+  add_mark(doubts_.at(replica.group).inquiry, known.snapshot.membership, known.snapshot.last.index);
 }
 
 void ReplicaOwner::on_status(const NodeStatus& status) {
@@ -345,13 +359,33 @@ void ReplicaOwner::on_status(const NodeStatus& status) {
     doubts_.erase(status.group);
     return;
   }
-  doubt({status.group, status.id},
-        {{status.term, {}, status.commit}, status.membership->founding_digest, {}});
+  doubt(status);
   if (status.failure && *status.failure == Errc::removed)
-    add(status.group, {.only_if_stored = status.id});
+    erase_removed({status.group, status.id}, {});
 }
 
-void ReplicaOwner::on_placement(const hub::Notice& notice) {
+void ReplicaOwner::doubt(const NodeStatus& status) {
+  doubt({status.group, status.id},
+        {{status.term, {}, status.commit},
+         status.membership->founding_digest,
+         {},
+         {{{}, status.applied}, status.membership}});
+}
+
+void ReplicaOwner::erase_removed(const ReplicaId& replica, std::optional<NodeId> on_word_of) {
+  if (engine_.hub().catalog().member_of(replica.group) != replica.member ||
+      is_removed(replica.group))
+    return;
+  engine_.log_sink().log(
+      LogLevel::info,
+      "replica_erased",
+      "erasing a replica that its group has removed",
+      {{"group", std::to_string(replica.group.value)},
+       {"told_by", on_word_of ? "host " + to_string(*on_word_of) : "its members"}});
+  add(replica.group, {.only_if_stored = replica.member});
+}
+
+void ReplicaOwner::on_placement(NodeId host, const hub::Notice& notice) {
   if (engine_.is_finished()) return;
   const GroupId group = notice.group;
   const auto slot = slots_.find(group);
@@ -360,7 +394,7 @@ void ReplicaOwner::on_placement(const hub::Notice& notice) {
     // Since the inquiry, the operator may have chosen this replica as the group's survivor.
     const auto asked = doubts_.find(group);
     if (orders == 0 && asked != doubts_.end() && asked->second.inquiry.index == notice.index)
-      add(group, {.only_if_stored = notice.to});
+      erase_removed({group, notice.to}, host);
     return;
   }
   // The leader repeats its invitation, which need not pile up behind a slow start.
@@ -373,8 +407,7 @@ void ReplicaOwner::on_placement(const hub::Notice& notice) {
       const NodeStatus status = old->status();
       // The old replicas of a forced group have returned, and this one is the current one.
       if (driver::era_of(notice.term) < driver::era_of(status.term)) return;
-      doubt({group, status.id},
-            {{status.term, {}, status.commit}, status.membership->founding_digest, {}});
+      doubt(status);
     }
     return engine_.log_sink().log(
         LogLevel::warn,
@@ -411,6 +444,10 @@ void ReplicaOwner::tick() {
     const std::uint64_t pause = is_urgent ? 3 * election_ticks : patience_ticks();
     if (now_ < doubt.since + pause) continue;
     doubt.since = now_;
+    if (const auto running = engine_.find(group)) {  // It may have replayed its log since.
+      const driver::Driver& own = running->replica().driver();
+      add_mark(doubt.inquiry, own.membership(), own.applied_index());
+    }
     engine_.hub().inquire(doubt.inquiry);
   }
 }

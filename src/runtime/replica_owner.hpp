@@ -41,7 +41,7 @@ class ReplicaOwner {
   void tick();
   void on_status(const NodeStatus& status);
   void on_stopped(GroupId group);
-  void on_placement(const hub::Notice& notice);
+  void on_placement(NodeId host, const hub::Notice& notice);
   /// Returns why a replica that the group has added could not be created, or 0.
   [[nodiscard]] Errc failure_of(const ReplicaId& replica) const;
   /// Returns whether the group has removed the stored replica, which now waits to be erased.
@@ -104,6 +104,8 @@ class ReplicaOwner {
   void restart_failed();
   void in_background(std::function<void()> work, std::function<void()> then);
   void doubt(const ReplicaId& replica, const driver::StoredMember& known);
+  void doubt(const NodeStatus& status);
+  void erase_removed(const ReplicaId& replica, std::optional<NodeId> on_word_of);
   [[nodiscard]] std::uint64_t patience_ticks() const;
 
   GroupManager& manager_;

@@ -197,7 +197,7 @@ void SimTraffic::deliver_again(const SimNotice& sent) {
   const auto deliver = [&engine, sent] {
     if (engine.is_finished()) return;
     if (sent.notice.kind != hub::NoticeKind::inquire)
-      return engine.listener()->on_placement(sent.notice);
+      return engine.listener()->on_placement(sent.from, sent.notice);
     if (hub::Replica* replica = engine.hub().find(sent.notice.group))
       replica->hosted()->on_inquiry(sent.from, sent.notice);
   };

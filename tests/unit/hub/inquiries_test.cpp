@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "base/founders.hpp"
+#include "core/lineage.hpp"
 #include "driver/peers/era.hpp"
 #include "support/core_group.hpp"
 #include "support/printing.hpp"
@@ -42,6 +43,13 @@ TEST_CASE_METHOD(Asked, "Only a removed replica of the same history is dismissed
 
   SECTION("it has the same history") {
     is_dismissed = true;
+  }
+  SECTION("it has a mark") {
+    const auto& own = hubs.at(1, 1).replica->driver();
+    inquiry.marked_index = own.applied_index();
+    is_dismissed = GENERATE(true, false);
+    inquiry.mark = core::mark_at(own.membership()->lineage, inquiry.marked_index).value().number +
+                   (is_dismissed ? 0 : 1);
   }
   SECTION("it is empty") {
     inquiry = {NoticeKind::inquire, GroupId{1}, NodeId{3}, {}};
