@@ -220,6 +220,29 @@ Result<MemberReport> ClusterView::find_member(GroupId group, const std::string& 
               : host.error();
 }
 
+Result<void> ClusterView::check_survivor(const GroupView& lost) const {
+  const auto refusal = [](const std::string& why) { return Error(Errc::invalid_argument, why); };
+  if (lost.leader != NodeId{0} || lost.has_quorum())
+    return refusal("the group has a leader or a quorum, and needs no recovery");
+  const auto own = lost.replicas.find(self);
+  if (own == lost.replicas.end() || !own->second.is_sound)
+    return refusal("there is no sound copy of the data here: run this on another survivor");
+  if (std::ranges::count(own->second.members, self, &MemberReport::host) == 0)
+    return refusal("this member was removed");
+  for (const MemberReport& member : lost.newest.members) {
+    const HostView::State state = hosts.at(member.host).state;
+    if (state != HostView::State::up && state != HostView::State::down)
+      return refusal(name_of(member.host) +
+                     " is still connected, but does not report: stop it, or try again when the "
+                     "connection has ended");
+  }
+  for (const auto& [host, other] : lost.replicas) {
+    if (other.is_sound && other.last > own->second.last)
+      return refusal(name_of(host) + " has a newer log: run this there");
+  }
+  return {};
+}
+
 std::string word_for(GroupId group) {
   return group == kHostListGroup ? "hosts" : std::to_string(group.value);
 }

@@ -62,6 +62,9 @@ struct ClusterView {
   [[nodiscard]] Result<Member> find_host(const std::string& word) const;
   /// `word` is a member's ID, or names its host. Errors: peer_not_found.
   [[nodiscard]] Result<MemberReport> find_member(GroupId group, const std::string& word) const;
+  /// Checks that the group needs a recovery, and that this host is its best survivor. Errors:
+  /// invalid_argument.
+  [[nodiscard]] Result<void> check_survivor(const GroupView& lost) const;
 };
 
 /// Returns the ID as --group takes it.

@@ -74,7 +74,6 @@ class Operation {
   [[nodiscard]] Outcome back_up();
   [[nodiscard]] Outcome repair();
   [[nodiscard]] Outcome recover();
-  [[nodiscard]] Result<void> check_survivor(const GroupView& lost) const;
 
   // operation_host.cpp
   [[nodiscard]] Outcome drain();

@@ -100,33 +100,10 @@ Operation::Outcome Operation::repair() {
   return done({}, "The repair is ordered. `raftkit-ctl wait` returns when it has ended.");
 }
 
-Result<void> Operation::check_survivor(const GroupView& lost) const {
-  const auto refusal = [](const std::string& why) { return Error(Errc::invalid_argument, why); };
-  if (lost.leader != NodeId{0} || lost.has_quorum())
-    return refusal("the group has a leader or a quorum, and needs no recovery");
-  const auto own = lost.replicas.find(view_.self);
-  if (own == lost.replicas.end() || !own->second.is_sound)
-    return refusal("there is no sound copy of the data here: run this on another survivor");
-  if (std::ranges::count(own->second.members, view_.self, &MemberReport::host) == 0)
-    return refusal("this member was removed");
-  for (const MemberReport& member : lost.newest.members) {
-    const HostView::State state = view_.hosts.at(member.host).state;
-    if (state != HostView::State::up && state != HostView::State::down)
-      return refusal(view_.name_of(member.host) +
-                     " is still connected, but does not report: stop it, or try again when the "
-                     "connection has ended");
-  }
-  for (const auto& [host, other] : lost.replicas) {
-    if (other.is_sound && other.last > own->second.last)
-      return refusal(view_.name_of(host) + " has a newer log: run this there");
-  }
-  return {};
-}
-
 Operation::Outcome Operation::recover() {
   std::vector<GroupId> lost;
   for (const auto& [id, each] : view_.groups) {
-    const auto fit = check_survivor(each);
+    const auto fit = view_.check_survivor(each);
     if (fit && request_.group.value_or(id) == id) lost.push_back(id);
     if (!fit && (request_.group == id || !view_.has_hosts)) return fit.error();
   }

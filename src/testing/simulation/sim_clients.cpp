@@ -105,9 +105,25 @@ void SimClients::give_up_later(std::uint64_t id) {
   });
 }
 
+void SimClients::check_backup(placement::Placement& layer) {
+  layer.fetch(
+      {}, {group_.id}, [this, &layer, known = last_position_](NodeId asked, const auto& piece) {
+        if (!piece) return;
+        world_.marks.hit("placement: a state is fetched for a backup");
+        require(piece->last.index >= known,
+                "backups: a state as of index ",
+                piece->last.index,
+                " lacks the acknowledged index ",
+                known);
+        // The state fits into one piece, so this ends the stream.
+        layer.fetch(asked, {group_.id, piece->stream}, [](NodeId, const auto&) {});
+      });
+}
+
 void SimClients::begin_routed(std::size_t client) {
   const SimHost* host = world_.placement->any_host();
   if (host == nullptr) return plan_next(client);
+  if (chance(world_.random, 2)) check_backup(host->placement());
   const std::uint64_t id = add_pending(client, host->id());
   give_up_later(id);
   const auto input = pending_.at(id).operation.input;

@@ -85,6 +85,8 @@ class SimClients {
   std::uint64_t add_pending(std::size_t client, NodeId node);
   void give_up_later(std::uint64_t id);
   void begin_routed(std::size_t client);
+  /// Fetches the group's state as a backup does, which must have all that clients were told of.
+  void check_backup(placement::Placement& layer);
   void propose(std::uint64_t id, SimReplica& node, std::uint64_t number);
   void read(std::uint64_t id, SimReplica& node);
   void look(std::uint64_t id, SimReplica& node);

@@ -178,6 +178,7 @@ inline constexpr auto kMarks = std::to_array<std::string_view>({
     "owner: replica erased after an inquiry",
     "owner: replica erased after its removal",
     "placement: a move has its cause checked",
+    "placement: a state is fetched for a backup",
     "placement: every host must serve during a fault",
     "placement: hosts lost for good",
     "placement: moves are held back",

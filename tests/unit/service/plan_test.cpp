@@ -79,6 +79,7 @@ placement::Survey::Round round_of(const Situation& given,
     round.reports[id].replicas = id.value == given.dissenter ? 4 : 3;
   }
   for (const auto& [id, group] : list.groups) {
+    if (group.hosts.empty()) continue;
     placement::LedGroup& led = round.reports[group.hosts.front()].led[id];
     led.term = Term{1};
     const auto add = [&, group_id = id](NodeId host, NodeId replaces) {
@@ -207,6 +208,24 @@ TEST_CASE("The placement evens out replicas, and separates those of one zone", "
   REQUIRE(moves.size() == 1);
   CHECK(moves.front().to == NodeId{4});
   CHECK((situation.zones.empty() || moves.front().from != NodeId{3}));
+}
+
+TEST_CASE("A cluster that had groups before its list founds none of them again", "[placement]") {
+  const Situation situation{.voters = {}};
+  const bool has_history = GENERATE(false, true);
+  const placement::Rules rules{.first_groups = {{GroupId{1}, {}}}};
+  placement::HostList list = list_of(situation);
+  list.is_begun = false;
+  placement::Survey survey;
+
+  for (std::uint64_t now = 0; now < 2; ++now) {
+    placement::Survey::Round round = round_of(situation, list, now);
+    round.reports.at(NodeId{2}).has_history = has_history;
+    survey.take(list, round);
+    list.apply(make_plan(list, survey, rules).change);
+  }
+
+  CHECK(list.groups.at(GroupId{1}).founders.size() == (has_history ? 0 : 3));
 }
 
 TEST_CASE("A host that returns after it was forgotten is retired if it was", "[placement]") {
