@@ -45,7 +45,7 @@ void Catalog::created(const ReplicaId& replica) {
 }
 
 void Catalog::erased(const ReplicaId& replica) {
-  stored_.erase(replica.group);
+  if (member_of(replica.group) == replica.member) stored_.erase(replica.group);
   erased_.insert(replica);
 }
 

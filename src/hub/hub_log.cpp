@@ -27,6 +27,13 @@ void Hub::create_log(NewReplica replica, LogHandler done) {
                      });
 }
 
+void Hub::record_departure(GroupId group, NodeId departure) {
+  if (failure_) return;
+  context_.log.erase({group, departure}, [this, group, departure](const Result<void>& outcome) {
+    if (outcome) catalog_.erased({group, departure});
+  });
+}
+
 void Hub::erase_log(GroupId group, LogHandler done, const std::vector<NodeId>& departures) {
   if (failure_) return done(*failure_);
   const auto member = catalog_.member_of(group);
@@ -34,11 +41,8 @@ void Hub::erase_log(GroupId group, LogHandler done, const std::vector<NodeId>& d
     return done(Error(Errc::not_found,
                       "group " + std::to_string(group.value) + " is not stored on this host"));
   }
-  for (const NodeId departure : departures) {
-    context_.log.erase({group, departure}, [this, group, departure](const Result<void>& outcome) {
-      if (outcome) catalog_.erased({group, departure});
-    });
-  }
+  for (const NodeId departure : departures)
+    record_departure(group, departure);
   const ReplicaId id{group, *member};
   context_.log.erase(id, [this, id, done = std::move(done)](const Result<void>& outcome) mutable {
     if (outcome) catalog_.erased(id);

@@ -12,15 +12,20 @@ void HostList::apply(const ListChange& change) {
     // A host that has lost its disk must not take the place of the one that it was.
     if (own.member.store != StoreId{0} && own.member.store != given.member.store) continue;
     if (std::erase(departed, given.member.id) > 0) own.is_retired = true;
-    own = {given.member, given.zone, given.machine, own.is_retired, own.is_dead};
+    own = {given.member, given.zone, given.machine, own.is_retired, own.is_dead, given.is_founder};
+    std::erase_if(former_founders, [&](const auto& each) {
+      return each.first == given.member.id || each.second.peer_urls == given.member.peer_urls;
+    });
   }
   for (auto& [id, host] : hosts) {
     if (change.retired.contains(id)) host.is_retired = change.retired.at(id);
     if (change.dead.contains(id)) host.is_dead = change.dead.at(id);
   }
   for (const NodeId id : change.forgotten) {
-    if (hosts.contains(id) && hosts.at(id).is_retired) departed.push_back(id);
-    hosts.erase(id);
+    const auto host = hosts.extract(id);
+    if (host.empty()) continue;
+    if (host.mapped().is_retired) departed.push_back(id);
+    if (host.mapped().is_founder) former_founders[id] = host.mapped().member;
   }
   for (const auto& [id, group] : change.added) {
     ListedGroup& own = groups.try_emplace(id, group).first->second;

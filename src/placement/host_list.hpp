@@ -20,9 +20,11 @@ struct ListedHost {
   std::string machine = {};
   bool is_retired = false;
   bool is_dead = false;
+  bool is_founder = false;  ///< On an empty directory, its command line would found a cluster.
 
   static auto fields(auto& self) {
-    return std::tie(self.member, self.zone, self.machine, self.is_retired, self.is_dead);
+    return std::tie(
+        self.member, self.zone, self.machine, self.is_retired, self.is_dead, self.is_founder);
   }
 };
 
@@ -93,6 +95,9 @@ struct HostList {
   bool is_begun = false;  ///< It has the first groups, so a group that it lacks is a new one.
   std::size_t most_replicas = 0;      ///< the highest PlacementOptions::replicas of any coordinator
   std::vector<NodeId> departed = {};  ///< hosts that were forgotten while they were retired
+  /// Founders that were forgotten. All hosts keep calling them, so that one which starts on an
+  /// empty directory learns of the cluster.
+  std::map<NodeId, Member> former_founders = {};
 
   void apply(const ListChange& change);
   [[nodiscard]] History history_of(GroupId group) const;
@@ -105,7 +110,8 @@ struct HostList {
                     self.is_paused,
                     self.is_begun,
                     self.most_replicas,
-                    self.departed);
+                    self.departed,
+                    self.former_founders);
   }
 };
 using HostListPtr = std::shared_ptr<const HostList>;

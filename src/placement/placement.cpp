@@ -49,15 +49,32 @@ void Placement::start() {
               : Bytes());
   });
   site_.connect();
-  if (site_.setup().options.founders.empty() || site_.is_stored(kHostListGroup)) start_list();
+  if (site_.is_stored(kHostListGroup)) start_list();
 }
 
-/// The host refuses the order if it is no founder, or has passed its replica on.
-void Placement::start_list() {
-  const auto& groups = site_.list().groups;
-  if (groups.contains(kHostListGroup) &&
-      std::ranges::count(groups.at(kHostListGroup).hosts, site_.id()) == 0)
+/// Returns whether the cluster has a list, of which this data directory is no voter.
+bool Placement::is_list_elsewhere() const {
+  const HostList& list = site_.list();
+  const auto own = list.hosts.find(site_.id());
+  const StoreId store = own == list.hosts.end() ? StoreId() : own->second.member.store;
+  if (site_.is_impostor() || (store != StoreId{0} && store != site_.self().member.store))
+    return true;
+  const auto listed = list.groups.find(kHostListGroup);
+  return listed != list.groups.end() && std::ranges::count(listed->second.hosts, site_.id()) == 0;
+}
+
+/// A founder listens first, because it may have lost its directory. If it hears of the cluster, it
+/// must remember that: after a power failure it could be the first host to start.
+void Placement::maybe_found_list() {
+  if (!site_.self().is_founder || site_.is_stored(kHostListGroup) ||
+      site_.catalog().has_erased(kHostListGroup))
     return;
+  if (is_list_elsewhere()) return site_.never_found(kHostListGroup);
+  if (site_.now() < 5 * site_.timeout_ticks() || std::exchange(has_listened_, true)) return;
+  start_list();
+}
+
+void Placement::start_list() {
   std::vector<Member> founders = site_.setup().founding_hosts;
   std::ranges::sort(founders, {}, &Member::id);
   founders.resize(std::min<std::size_t>(founders.size(), 5));
@@ -68,9 +85,6 @@ void Placement::start_list() {
 
 void Placement::tick() {
   site_.tick();
-  // Founders that an operator has named first listen, because the cluster may have a list already.
-  if (site_.now() == 5 * site_.timeout_ticks() && !site_.setup().options.founders.empty())
-    start_list();
   router_.tick();
   streams_.tick();
   const auto group = site_.is_stopping() ? nullptr : site_.running(kHostListGroup);
@@ -81,8 +95,14 @@ void Placement::tick() {
     coordinator_ = std::make_shared<Coordinator>(site_, term);
   }
   if (coordinator_ != nullptr) coordinator_->tick();
-  if (site_.is_stopping() || site_.is_impostor() || site_.now() % (site_.timeout_ticks() / 2) != 0)
-    return;
+  if (site_.is_stopping() || site_.now() % (site_.timeout_ticks() / 2) != 0) return;
+  // Its replicas are those of a second founding if the cluster knew it with another directory.
+  const auto former = site_.list().former_founders.find(site_.id());
+  if (former != site_.list().former_founders.end() &&
+      former->second.store != site_.self().member.store && site_.is_stored(kHostListGroup))
+    refuse_to_serve();
+  maybe_found_list();
+  if (site_.is_impostor()) return;
   if (!polled_at_ || site_.now() > *polled_at_ + 5 * site_.timeout_ticks()) seek_list();
   if (site_.list().is_begun && !is_enlisting_) enlist();
   maybe_erase_old_list();
@@ -100,6 +120,15 @@ void Placement::maybe_erase_old_list() {
   site_.order(kHostListGroup, {.only_if_stored = site_.catalog().member_of(kHostListGroup)});
 }
 
+void Placement::refuse_to_serve() {
+  if (!site_.mark_impostor()) return;
+  const std::string advice =
+      "the cluster knows this host with another data directory; put that back, or start with an "
+      "empty one and --initial-join";
+  site_.log().log(LogLevel::error, "host_replaced", advice);
+  publish({.waiting = {advice}});
+}
+
 Result<Bytes> Placement::on_poll(const Bytes& request) {
   const auto poll = base::decode_record<Poll>(request);
   if (!poll) return poll.error();
@@ -107,14 +136,7 @@ Result<Bytes> Placement::on_poll(const Bytes& request) {
   if (poll->list_version &&
       driver::era_of(poll->list_version->term) < driver::era_of(site_.list().version.term))
     return base::encode_record(agent_.make_report());
-  if (poll->store != StoreId{0} && poll->store != site_.self().member.store &&
-      site_.mark_impostor()) {
-    const std::string advice =
-        "the cluster knows this host with another data directory; put that back, or start with an "
-        "empty one and --initial-join";
-    site_.log().log(LogLevel::error, "host_replaced", advice);
-    publish({.waiting = {advice}});
-  }
+  if (poll->store != StoreId{0} && poll->store != site_.self().member.store) refuse_to_serve();
   if (!site_.is_impostor()) {
     polled_at_ = site_.now();
     site_.adopt(poll->list);
@@ -127,10 +149,11 @@ Result<Bytes> Placement::on_poll(const Bytes& request) {
 
 /// The routes then work even while the list has no quorum.
 void Placement::seek_list() {
-  publish({.waiting = {"no coordinator polls this host; it is joining or cut off, or the list of "
-                       "hosts has no quorum"}});
+  publish({.waiting = {
+               "no coordinator polls this host; it is founding, joining or cut off, or the list of "
+               "hosts has no quorum"}});
   site_.read_list(Site::Freshness::local, [](bool) {});
-  std::vector<NodeId> hosts = site_.links().hosts();
+  std::vector<NodeId> hosts = site_.peers();
   std::erase_if(hosts, [this](NodeId host) { return !site_.requests().can_reach(host); });
   if (!hosts.empty()) site_.ask_for_list(hosts[++searches_ % hosts.size()]);
 }

@@ -54,7 +54,10 @@ class Placement final : public runtime::HostLayer {
   }
 
   void start();
+  [[nodiscard]] bool is_list_elsewhere() const;
+  void maybe_found_list();
   void start_list();
+  void refuse_to_serve();
   [[nodiscard]] Result<Bytes> on_poll(const Bytes& request);
   void seek_list();
   void enlist();
@@ -71,6 +74,7 @@ class Placement final : public runtime::HostLayer {
   std::uint64_t stop_deadline_ = 0;
   std::size_t searches_ = 0;
   bool is_enlisting_ = false;
+  bool has_listened_ = false;
 
   mutable std::mutex mutex_;  // guards what follows: written by the strand, read by any thread
   HostListPtr shown_list_ = site_.shared_list();

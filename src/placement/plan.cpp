@@ -88,7 +88,7 @@ void Planner::review_report(NodeId id, const ListedHost& listed, const HostRepor
   }
   if (listed.is_dead) plan_.change.dead[id] = false;
   if (given.member != listed.member || given.zone != listed.zone ||
-      given.machine != listed.machine) {
+      given.machine != listed.machine || given.is_founder != listed.is_founder) {
     are_hosts_known_ = false;
     return plan_.change.described.push_back(given);
   }

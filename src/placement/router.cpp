@@ -55,7 +55,7 @@ NodeId Router::pick(GroupId group) {
   const auto is_unreachable = [this](NodeId host) { return !site_.requests().can_reach(host); };
   std::erase_if(hosts, is_unreachable);
   if (hosts.empty() || (way.failures > 2 * hosts.size() && way.failures % 2 == 0)) {
-    hosts = site_.links().hosts();
+    hosts = site_.peers();
     hosts.push_back(site_.id());
     std::erase_if(hosts, is_unreachable);
   }

@@ -15,7 +15,12 @@ Site::Site(runtime::GroupManager& host, Setup given)
     : manager_(host),
       engine_(host.engine()),
       setup_(std::move(given)),
-      self_{host.options().self, setup_.options.zone, setup_.options.machine},
+      self_{host.options().self,
+            setup_.options.zone,
+            setup_.options.machine,
+            false,
+            false,
+            std::ranges::count(setup_.founding_hosts, host.options().self.id, &Member::id) > 0},
       rules_(make_rules()) {}
 
 Rules Site::make_rules() const {
@@ -38,7 +43,7 @@ Rules Site::make_rules() const {
 void Site::tick() {
   ++now_;
   if (is_informed_) return;
-  const std::vector<NodeId> hosts = links().hosts();
+  const std::vector<NodeId> hosts = peers();
   for (const NodeId host : hosts) {
     if (!requests().can_reach(host) || !has_answered_.try_emplace(host).second) continue;
     ask_for_list(host, [this, host](bool is_answered) { has_answered_[host] = is_answered; });
@@ -86,6 +91,8 @@ void Site::connect() {
   std::vector<PeerAddress> wanted;
   for (const auto& [host, listed] : list_->hosts)
     wanted.push_back({host, listed.member.peer_urls});
+  for (const auto& [host, member] : list_->former_founders)
+    wanted.push_back({host, member.peer_urls});
   if (wanted.empty()) {
     wanted = setup_.contacts;
     for (const Member& founder : setup_.founding_hosts)
@@ -96,6 +103,17 @@ void Site::connect() {
     engine_.hub().links().use(each);
   for (const PeerAddress& each : std::exchange(linked_, wanted))
     engine_.hub().links().release(each);
+}
+
+std::vector<NodeId> Site::peers() const {
+  std::vector<NodeId> hosts = links().hosts();
+  std::erase_if(hosts, [this](NodeId host) { return list_->former_founders.contains(host); });
+  return hosts;
+}
+
+void Site::never_found(GroupId group) {
+  engine_.hub().record_departure(group);
+  engine_.schedule_turn();
 }
 
 bool Site::is_left_behind(GroupId group) const {

@@ -85,6 +85,8 @@ class Site {
   void ask_for_list(
       NodeId host, const std::function<void(bool)>& done = [](bool) {});
   void connect();
+  /// Returns the linked hosts, except former founders, which may run a second founding.
+  [[nodiscard]] std::vector<NodeId> peers() const;
   [[nodiscard]] runtime::HostRequests& requests() { return engine_.host_requests(); }
   [[nodiscard]] const hub::Links& links() const { return engine_.hub().links(); }
   [[nodiscard]] std::size_t max_message_bytes() const { return engine_.max_message_bytes(); }
@@ -103,6 +105,8 @@ class Site {
   void order(GroupId group, runtime::ReplicaOwner::Order order) {
     manager_.order(group, std::move(order));
   }
+  /// Records durably that the group lives elsewhere. Its leader can still invite this host.
+  void never_found(GroupId group);
   /// Runs work that may block on one of the host's threads.
   template <class Work>
   void in_background(Work work) {

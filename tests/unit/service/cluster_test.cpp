@@ -204,6 +204,32 @@ TEST_CASE("A founding host on an empty directory founds nothing, and serves with
   count_to(cluster.add(2), 3);
 }
 
+TEST_CASE(
+    "A forgotten founder on an empty directory joins the cluster, and never founds it again") {
+  Cluster cluster(1);
+  cluster.placement.replicas = 1;
+  cluster.placement.replace_after = std::chrono::milliseconds(1);
+  const NodeId founder = cluster.add(0).self().id;
+  Service& second = cluster.add(1);
+  count_to(second, 1);
+  must(second.retire(founder));
+  wait_until([&] { return cluster.listed(0).is_empty; });
+  cluster.stop(0);
+  wait_until([&] { return must(second.cluster_status()).hosts.size() == 1; });
+  HostLaunchOptions wiped = cluster.placed(0);
+  wiped.member.data_dir += "-empty";
+
+  count_to(cluster.start(0, wiped), 2);
+
+  wait_until([&] { return cluster.listed(0).is_retired; });
+  cluster.stop(1);
+  cluster.stop(0);
+  const Service& alone = cluster.start(0, wiped);
+  CHECK_FALSE(alone.query({}, {.timeout = 10 * wiped.member.election_timeout}));
+  cluster.add(1);
+  count_to(alone, 3);
+}
+
 /// Recovers all groups and the list of hosts from the replicas of this host.
 void recover(Service& host) {
   for (const GroupId group : host.stored_groups())
