@@ -194,6 +194,10 @@ struct NodeOptions {
   /// example because it seemed to have lost data. If the verdict was right, acknowledged commands
   /// can be lost. Set it for one start only.
   bool withdraw_verdict = false;
+  /// A member that gets a verdict keeps running, and waits until the others accept it, as it would
+  /// after a restart. It then reports NodeStatus::has_verdict instead of a failure. A host that
+  /// restarts its replicas, as one with a placement does, sets this for them.
+  bool wait_with_verdict = false;
 
   /// Checks the options, and changes none.
   ///

@@ -119,6 +119,8 @@ class RawNode {
   /// Forgets the leader as forget_leader() does, even with leases. The leader must have given its
   /// lease up for this term.
   void release_leader();
+  /// Makes the node a follower without a leader, whatever its role is. Its term and vote stay.
+  void step_down();
   /// Replaces RaftOptions::priority.
   void set_priority(std::uint32_t priority);
 
@@ -127,6 +129,9 @@ class RawNode {
   /// Reports that the connection to `peer` has broken, which implies report_unreachable(). A leader
   /// with a witness does not wait for `peer` until it hears from it again.
   void report_disconnected(NodeId peer);
+  /// Tells a leader that `peer` may have lost entries that it has acknowledged. The leader then
+  /// probes its log as after an election. The peer must not vote until it has them again.
+  void report_lost_entries(NodeId peer);
   /// Tells a leader whether `peer` could take over. If it could not, a leader that is being removed
   /// does not hand over to it. The report lasts for the leader's term.
   void report_fitness(NodeId peer, bool can_lead);

@@ -37,6 +37,11 @@ void Progress::become_snapshot(Index snapshot) {
   sent_commit_ = snapshot;
 }
 
+void Progress::forget_match() {
+  if (state_ == ProgressState::replicate) become_probe();
+  match_ = Index{0};
+}
+
 bool Progress::maybe_update(Index index) {
   if (index <= match_) return false;
   match_ = index;

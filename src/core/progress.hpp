@@ -31,6 +31,8 @@ class Progress {
   void become_replicate();
   void become_snapshot(Index snapshot);
 
+  /// Nothing is known about the member's log any more. Probing begins where it was to continue.
+  void forget_match();
   /// The member's log agrees up to `index`. Returns whether that is news.
   bool maybe_update(Index index);
 

@@ -38,9 +38,11 @@ class Raft {
   void transfer_leadership(NodeId target);
   void forget_leader();
   void release_leader();
+  void step_down() { become_follower(ballot_.term, std::nullopt, "told to step down"); }
   void set_priority(std::uint32_t priority) { options_.priority = priority; }
   void report_unreachable(NodeId peer);
   void report_disconnected(NodeId peer);
+  void report_lost_entries(NodeId peer);
   void report_fitness(NodeId peer, bool can_lead);
   void report_snapshot(NodeId peer, SnapshotOutcome outcome);
   void learn_commit(EntryId entry);

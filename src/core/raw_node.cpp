@@ -107,6 +107,14 @@ void RawNode::release_leader() {
   impl_->guarded([&] { impl_->raft.release_leader(); });
 }
 
+void RawNode::step_down() {
+  impl_->guarded([&] { impl_->raft.step_down(); });
+}
+
+void RawNode::report_lost_entries(NodeId peer) {
+  impl_->guarded([&] { impl_->raft.report_lost_entries(peer); });
+}
+
 void RawNode::report_committed(EntryId entry) {
   impl_->guarded([&] {
     if (soft_state().role != Role::leader) impl_->raft.learn_commit(entry);

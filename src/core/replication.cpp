@@ -170,6 +170,12 @@ void Raft::report_unreachable(NodeId peer) {
     progress->become_probe();
 }
 
+void Raft::report_lost_entries(NodeId peer) {
+  auto* self = std::get_if<Leader>(&state_);
+  Progress* progress = self == nullptr || peer == options_.id ? nullptr : self->tracker.find(peer);
+  if (progress != nullptr) progress->forget_match();
+}
+
 void Raft::report_snapshot(NodeId peer, SnapshotOutcome outcome) {
   auto* self = std::get_if<Leader>(&state_);
   Progress* progress = self == nullptr ? nullptr : self->tracker.find(peer);

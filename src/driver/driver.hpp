@@ -249,6 +249,9 @@ class Driver final : public DriverState,
   void on_rejected(const PeerReport& report);
   void on_other_directory(const PeerReport& report);
   void on_older_copy(NodeId accuser) override;
+  /// Otherwise a leader's next heartbeat would rely on the peer's old acknowledgements again. (H4)
+  void on_peer_waits(NodeId peer) override { node_.report_lost_entries(peer); }
+  void wait_with_verdict(const Error& error, base::Verdict verdict);
   void write_vote(PersistId id, std::optional<NodeId> vote);
   void reveal_failure();
   void start_probation();

@@ -19,7 +19,7 @@ class FailurePort : public base::Interface {
  public:
   /// Stops the node with a fatal error.
   virtual void fail(Error error) = 0;
-  /// Stops the node with a fatal error, and stores `verdict` first (H3).
+  /// Stores `verdict` (H3). The node then stops with the error, or waits if its options say so.
   virtual void stop_with_verdict(Error error, base::Verdict verdict) = 0;
   /// Answers the waiting callers, and all later ones, with Errc::damaged.
   virtual void mark_unsound() = 0;

@@ -36,6 +36,7 @@ struct HealthReport {
     peer_differs,
     peer_unchecked,
     lineage_missing,
+    verdict_stored,
     verdict_stands,
     verdict_lifted,
     verdict_withdrawn,

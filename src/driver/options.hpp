@@ -44,6 +44,7 @@ struct DriverOptions {
   std::uint32_t max_repairs = 0;
   std::uint32_t tick_milliseconds = 100;
   bool withdraws_verdict = false;
+  bool waits_with_verdict = false;
 };
 
 }  // namespace raftkit::driver

@@ -73,11 +73,25 @@ void Driver::on_older_copy(NodeId accuser) {
 void Driver::stop_with_verdict(Error error, base::Verdict verdict) {
   constexpr std::uint64_t timeouts_for_the_disk = 5;
   if (life_.is_over()) return;
+  // The repair of a log writes the vote that it has read at the start.
+  if (options_.waits_with_verdict && !repairs_.lacks_entries())
+    return wait_with_verdict(error, verdict);
   reports_.send_last_report(error);
   life_.fail({error.code(), error.message() + kWithdrawVerdict});
   life_.hide_failure(now_ + timeouts_for_the_disk * options_.raft.election_timeout_ticks);
   writes_.drop_withheld();
   write_vote(kLossRecord, verdict.as_vote());
+}
+
+void Driver::wait_with_verdict(const Error& error, base::Verdict verdict) {
+  const bool is_news = probation_.impose(verdict);
+  if (soft_state().role != Role::follower || soft_state().leader) node_.step_down();
+  reports_.renew();
+  if (!is_news) return;
+  write_vote(kLossRecord, verdict.as_vote());
+  metrics_.set(GaugeMetric::has_verdict, 1);
+  ports_.own().observe_health({HealthReport::Kind::verdict_stored, error.message()});
+  ports_.own().status_changed();
 }
 
 void Driver::write_vote(PersistId id, std::optional<NodeId> vote) {

@@ -216,7 +216,14 @@ void GroupLog::write_health(const driver::HealthReport& report) {
 
 void GroupLog::write_verdict(const driver::HealthReport& report) {
   using Kind = driver::HealthReport::Kind;
-  if (report.kind == Kind::verdict_stands) {
+  if (report.kind == Kind::verdict_stored) {
+    log(LogLevel::error,
+        "verdict_stored",
+        report.detail +
+            ". This member neither serves nor votes until the others accept it. To overrule them, "
+            "stop those that are wrong, and start it once with --withdraw-verdict "
+            "(NodeOptions::withdraw_verdict)");
+  } else if (report.kind == Kind::verdict_stands) {
     log(LogLevel::error,
         "verdict_stands",
         "an earlier run of this member found that " + report.detail +

@@ -172,6 +172,7 @@ driver::DriverOptions driver_options(const NodeOptions& given,
   options.kind = kind;
   options.held_level = given.held_level;
   options.withdraws_verdict = given.withdraw_verdict;
+  options.waits_with_verdict = given.wait_with_verdict;
   options.incarnation = incarnation;
   options.request_timeout_ticks = std::max(1U, ticks(request_timeout));
   options.stall_timeout_ticks =

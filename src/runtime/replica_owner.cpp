@@ -163,6 +163,7 @@ Result<void> ReplicaOwner::prepare(GroupId group, Preparation& start, Replica& r
                    given.level};
   NodeOptions& node = start.options.node;
   node.promote_learners = false;
+  node.wait_with_verdict = manager_.options().restart_pause.count() > 0;
   std::optional<bool> is_witness;
   if (given.added) {
     node.join = true;

@@ -67,6 +67,7 @@ hidden byte i, a, b, found, alerts;
 #define RUNS(d) HAS(running, d)
 #define LISTS(d, p) HAS(VOTERS(d), ID(p))
 #define IS_QUORUM(d, p) (LISTS(d, d) && LISTS(d, p) && (d == p -> 2 : 4) > COUNT(VOTERS(d)))
+#define IS_ALONE(d) (VOTERS(d) == BIT(ID(d)))
 #define EXTENDS(d, p) INCLUDES(LOG(d), LOG(p))
 #define DIFFER(d, p) (!EXTENDS(d, p) && !EXTENDS(p, d))
 #define CHANGED_SINCE_FORK(d, p) ((LOG(d) & ~LOG(p) & changes) != 0)
@@ -102,7 +103,7 @@ hidden byte i, a, b, found, alerts;
 /* The random numbers of the marks may pick either side. */
 #define IS_OUTDATED(d, p) (LISTS(d, p) && dir[p].leads && VOTERS(d) != VOTERS(p))
 #else
-#define IS_OUTDATED(d, p) (CHANGED_SINCE_FORK(p, d) && (!CHANGED_SINCE_FORK(d, p) || MISTAKE_IGNORES_OWN_CHANGE))
+#define IS_OUTDATED(d, p) (IS_ALONE(d) && CHANGED_SINCE_FORK(p, d) && (!CHANGED_SINCE_FORK(d, p) || MISTAKE_IGNORES_OWN_CHANGE))
 #endif
 
 /* H1 and H3: sets `found` to the verdict of d when it meets p, and `alerts` if d raises an alert. */
@@ -199,7 +200,9 @@ inline meet(d, p) {
     REACHED(found == 0 && alerts, alert_only);
     if
     :: found != 0 -> stop(d, found, p)
-    :: found == 0 && VOUCHES(d, p) -> dir[d].waits = false; dir[d].floor = INDEX(p); lift_if_caught_up(d)
+    :: found == 0 && VOUCHES(d, p) ->
+       dir[p].match[ID(d)] = (dir[d].waits -> 0 : dir[p].match[ID(d)]);
+       dir[d].waits = false; dir[d].floor = INDEX(p); lift_if_caught_up(d)
     :: else
     fi;
     skip
@@ -261,8 +264,7 @@ inline check_quorum(d, p) {
  * entries. It does not hold if an own directory has joined another history or has registered a
  * copy, if only a removed member has the longest log, or if an accuser is not a member of the
  * history that remains, or has lost the entries by which the two know each other. Those may need
- * an operator. A leader that remembers a copy's acknowledgements stops the member again, until that
- * leader's term ends. */
+ * an operator. */
 #define RANK(d) (2 * INDEX(d) + LISTS(d, d))
 inline check_return() {
   newest = (RANK(1) > RANK(0) -> 1 : 0);
@@ -287,7 +289,7 @@ inline check_return() {
 }
 
 /* Property 3. If a leader calls a member of another history, one of the two alerts or stops.
- * That member is provably stale if it leads, and only the caller's history has changed the members
+ * That member is provably stale if it leads alone, and only the caller's history has changed the members
  * since the fork. It then stops, unless one refuses the other's directory, so that no reports pass.
  * Sides that do not list each other never meet, and neither do a forced cluster and the old one. */
 inline check_sides(d, p) {
@@ -297,7 +299,7 @@ inline check_sides(d, p) {
      noticed = alerts || found != 0;
      judge(p, d, dir[p].leads);
      sides_alert = sides_alert && (noticed || alerts || found != 0);
-     stale_side_stops = stale_side_stops && (found != 0 || !dir[p].leads || REFUSES(d, p) || REFUSES(p, d) ||
+     stale_side_stops = stale_side_stops && (found != 0 || !dir[p].leads || !IS_ALONE(p) || REFUSES(d, p) || REFUSES(p, d) ||
                                              !CHANGED_SINCE_FORK(d, p) || CHANGED_SINCE_FORK(p, d))
   :: else
   fi

@@ -22,7 +22,7 @@ from harness.bad_days import Member, add_again, flip_bit, start
 from harness.cases import Failed, Skipped, expect, run
 from harness.members import Cluster, etcdctl, wait_until
 from harness.seeds import RANDOM
-from harness.steps import END_SECONDS, ended, http_status, refused
+from harness.steps import END_SECONDS, accused, await_verdict, ended, http_status, must, refused
 from options import give_gamma_another_store
 
 LEVELDB = ["--log-storage=leveldb"]
@@ -213,11 +213,12 @@ def lost_while_nobody_can_be_asked(cluster):
         cluster.kill(member)
     shutil.rmtree(cluster.data(2))
     before = len(cluster.log(2))
-    process = cluster.start_member(2)
+    cluster.start_member(2)
     wait_until("it looks for the others", lambda: "role=pre_candidate" in cluster.log(2)[before:])
     for member in range(2):
         cluster.start_member(member)
-    ended(cluster, 2, process, 1, before, "server_failed", "is registered with data directory ID", "add it again")
+    await_verdict(cluster, 2, before, "is registered with data directory ID", "add it again")
+    cluster.terminate(2)
     replace(cluster, 2)
 
 
@@ -338,7 +339,7 @@ def cut_to_nothing(file, _):
 
 
 def old_copy(cluster):
-    """Put back a copy from before acknowledged writes: the leader's first heartbeat tells."""
+    """Put back a copy from before acknowledged writes: the leader's first heartbeat tells, and the member catches up."""
     cluster.start()
     cluster.processes[2].terminate()
     cluster.processes[2].wait()
@@ -350,8 +351,9 @@ def old_copy(cluster):
     cluster.kill(2)
     shutil.rmtree(cluster.data(2))
     os.rename(cluster.data(2) + ".copy", cluster.data(2))
-    refused(cluster, 2, 1, "acknowledged entries were lost", "its log ends at")
-    replace(cluster, 2)
+    accused(cluster, 2, "acknowledged entries were lost", "its log ends at")
+    cluster.wait_until_healthy(2)
+    expect(must(["get", "later19", "--consistency=s"], cluster.client(2)), "later19")
 
 
 def store_that_fails_the_initial_check(cluster: Cluster) -> None:

@@ -13,11 +13,11 @@ import sys
 from collections.abc import Callable
 
 from harness.api_client import expect_equal
-from harness.bad_days import Case, Member, ctl, exit_status, restore, snapshot_command, start, with_members
+from harness.bad_days import Case, Member, ctl, restore, snapshot_command, start, with_members
 from harness.cases import expect, run
 from harness.members import Cluster, wait_until
 from harness.releases import released_program
-from harness.steps import refused
+from harness.steps import accused, await_verdict, refused
 
 ALL = (0, 1, 2)
 LOST_ENTRIES = "acknowledged entries were lost from its log"
@@ -156,8 +156,8 @@ def one_volume_returns(cluster: Cluster) -> None:
 
 # --- old copies
 
-def bar_old_copy(cluster: Cluster) -> list[int]:
-    """Returns the leader, the intact follower, and the follower that has the verdict."""
+def put_old_copy_back(cluster: Cluster) -> list[int]:
+    """Returns the leader, the intact follower, and the stopped follower that has the copy."""
     start(cluster)
     take_images(cluster, *ALL)
     start(cluster)
@@ -170,28 +170,24 @@ def bar_old_copy(cluster: Cluster) -> list[int]:
     put(cluster, b"kept")
     cluster.kill(old)
     swap(cluster, old)
-    refused(cluster, old, 1, "this member has acknowledged index")
-    expect(inspection(cluster, old), LOST_ENTRIES)
     return [leader, intact, old]
 
 
-def lift_by_new_leader(cluster: Cluster, leader: int, intact: int, old: int) -> None:
-    ctl(cluster, leader, "move-leader", f"{int(id_of(cluster, intact)):x}")
-    launch(cluster, old)
-    Member(cluster, old).wait_for_log("verdict_lifted")
+def expect_lifting(cluster: Cluster, member: int) -> None:
+    Member(cluster, member).wait_for_log("verdict_lifted")
     expect_service(cluster, b"kept")
-    cluster.terminate(old)
-    expect_equal("the verdict is still stored", LOST_ENTRIES in inspection(cluster, old), False)
+    cluster.terminate(member)
+    expect_equal("the verdict is still stored", LOST_ENTRIES in inspection(cluster, member), False)
 
 
-def old_copy_returns_under_a_new_leader(cluster: Cluster) -> None:
-    leader, intact, old = bar_old_copy(cluster)
-    refused(cluster, old, 1, "verdict_stands", "--withdraw-verdict")
-    lift_by_new_leader(cluster, leader, intact, old)
+def old_copy_catches_up_under_the_same_leader(cluster: Cluster) -> None:
+    leader, _, old = put_old_copy_back(cluster)
+    accused(cluster, old, "this member has acknowledged index", "--withdraw-verdict")
+    expect_lifting(cluster, old)
+    expect_equal("the leader", cluster.leader(), leader)
 
 
-def bar_only_copy(cluster: Cluster) -> None:
-    """Members 0 and 1 go on from images, and leave member 2 behind. All end up stopped."""
+def fork_without_member_2(cluster: Cluster) -> None:
     start(cluster)
     take_images(cluster, 0, 1)
     start(cluster)
@@ -200,7 +196,13 @@ def bar_only_copy(cluster: Cluster) -> None:
     swap(cluster, 0, 1)
     launch(cluster, 0, 1)
     put(cluster, b"astray")
-    refused(cluster, 2, 1, "Keep this data directory")
+
+
+def bar_only_copy(cluster: Cluster) -> None:
+    """Members 0 and 1 go on from images, and leave member 2 behind. All end up stopped."""
+    fork_without_member_2(cluster)
+    accused(cluster, 2, "Keep this data directory")
+    cluster.terminate(2)
     expect(inspection(cluster, 2), ONLY_COPY)
     cluster.kill_all()
 
@@ -296,19 +298,18 @@ def grow_after_an_image(cluster: Cluster) -> str:
     return id_of(cluster, 0)
 
 
-def side_that_has_forgotten_the_growth_stops(cluster: Cluster) -> None:
+def sole_voter_that_has_forgotten_the_growth_waits(cluster: Cluster) -> None:
     grow_after_an_image(cluster)
     launch(cluster, 1, 2)
-    expect_equal("the exit status", exit_status(cluster, 0), 1)
-    expect(inspection(cluster, 0), "its side of the cluster lacks a membership change")
-    expect_service(cluster, b"early", b"kept")
-    launch_alone(cluster)  # The others count it only while it runs.
+    await_verdict(cluster, 0, 0, "has committed a membership change")
     wait_for_difference(cluster, 1, 2)
     Member(cluster).wait_for_page("/readyz", 503)
     expect_equal("kvstore_has_verdict", Member(cluster).metric("kvstore_has_verdict"), 1)
     for member in (1, 2):
         Member(cluster, member).wait_for_page("/readyz", 200)
-    cluster.kill(0)
+    cluster.terminate(0)
+    expect(inspection(cluster, 0), "its side of the cluster lacks a membership change")
+    expect_service(cluster, b"early", b"kept")
     swap(cluster, 0)
     launch_alone(cluster)
     expect_service(cluster, b"early", b"kept")
@@ -347,10 +348,8 @@ def moved_volume_is_taken_for_a_clone(cluster: Cluster) -> None:
     copy(cluster.data(old), cluster.data(new))
     cluster.processes[old].send_signal(signal.SIGCONT)
     options = {"name": cluster.names[old], "initial_cluster": None}
-    refused(cluster, new, 1, "two processes run as member", **options)
-    expect(inspection(cluster, new), "another process runs as this member")
+    accused(cluster, new, "two processes run as member", **options)
     cluster.terminate(old)
-    launch(cluster, new, **options)
     Member(cluster, new).wait_for_log("verdict_lifted")
     wait_for_address(cluster, new)
     expect_service(cluster, b"kept")
@@ -454,13 +453,20 @@ def barred_volumes_are_freed(cluster: Cluster, current: str) -> None:
 
 
 def barred_old_copy_is_freed_among_older_members(cluster: Cluster, current: str) -> None:
-    members = bar_old_copy(cluster)
+    leader, intact, old = put_old_copy_back(cluster)
+    refused(cluster, old, 1, "this member has acknowledged index")
+    expect(inspection(cluster, old), LOST_ENTRIES)
     cluster.program = current
-    lift_by_new_leader(cluster, *members)
+    # An older leader keeps relying on the acknowledgements.
+    ctl(cluster, leader, "move-leader", f"{int(id_of(cluster, intact)):x}")
+    launch(cluster, old)
+    expect_lifting(cluster, old)
 
 
 def barred_only_copy_has_its_verdict_withdrawn(cluster: Cluster, current: str) -> None:
-    bar_only_copy(cluster)
+    fork_without_member_2(cluster)
+    refused(cluster, 2, 1, "Keep this data directory")
+    cluster.kill_all()
     cluster.program = current
     withdraw_and_rebuild(cluster)
 
@@ -474,8 +480,8 @@ def starting_with(older: str, case: Callable[[Cluster, str], None]) -> Case:
 
 
 CASES = [
-    volumes_return_one_by_one, one_volume_returns, old_copy_returns_under_a_new_leader, only_copy_meets_a_newest_directory,
-    only_copy_has_its_verdict_withdrawn, side_that_has_forgotten_the_growth_stops, both_sides_have_changed_their_members,
+    volumes_return_one_by_one, one_volume_returns, old_copy_catches_up_under_the_same_leader, only_copy_meets_a_newest_directory,
+    only_copy_has_its_verdict_withdrawn, sole_voter_that_has_forgotten_the_growth_waits, both_sides_have_changed_their_members,
     moved_volume_is_taken_for_a_clone, sole_member_records_its_new_address, lone_directory_is_moved_aside,
     lone_directory_is_restored_again, lone_directory_grows, shrunk_cluster_restarts_with_its_old_options,
     only_copy_is_forced, only_copy_is_exported, restored_quorum_elects_the_newer_member,

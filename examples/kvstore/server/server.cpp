@@ -150,6 +150,7 @@ class Server {
     };
     launch.tune = [this](raftkit::NodeOptions& node) {
       node.log_window_bytes = kLogWindowBytes;
+      node.wait_with_verdict = true;
       fit_into(memory_, node);
       node.health.check_interval =
           std::chrono::ceil<std::chrono::milliseconds>(options_.corrupt_check_time);

@@ -11,6 +11,20 @@
 
 namespace raftkit::driver {
 
+namespace {
+
+std::uint64_t digest_of_roles(const Membership& members) {
+  std::uint64_t digest = 0;
+  for (const auto* list : {&members.voters, &members.voters_outgoing, &members.learners}) {
+    for (const NodeId member : *list)
+      digest = base::Random(digest ^ member.value).next();
+    digest = base::Random(digest).next() | 1U;
+  }
+  return digest;
+}
+
+}  // namespace
+
 /// During the repair of a log, the core holds only what precedes the damage. But the entries after
 /// it must not be mixed with those of another history, or give way to its state.
 core::History HistoryChecks::history() const {
@@ -21,12 +35,7 @@ core::History HistoryChecks::history() const {
 MembersDigest HistoryChecks::members() const {
   const Membership& all = *state_.membership();
   MembersDigest own{0, state_.members_since(), state_.dispatched().last.index};
-  if (!all.contains(state_.options().self.id)) return own;
-  for (const auto* list : {&all.voters, &all.voters_outgoing, &all.learners}) {
-    for (const NodeId member : *list)
-      own.digest = base::Random(own.digest ^ member.value).next();
-    own.digest = base::Random(own.digest).next() | 1U;
-  }
+  if (all.contains(state_.options().self.id)) own.digest = digest_of_roles(all);
   return own;
 }
 
@@ -85,20 +94,24 @@ bool HistoryChecks::finds_own_loss(NodeId peer, const MemberReport& report, Inde
   return true;
 }
 
-/// A group grows from three voters to five, and nodes 1 and 2 return to images from before. They
-/// are a quorum of three, so they go on. But the growth needed a quorum of those three as well, so
-/// one of the two has forgotten it. The other side, whose members have changed, proves nothing.
-bool HistoryChecks::is_outdated(const MembersDigest& stale,
+/// A group grows from node 1 to three voters, and node 1 returns to an image from before. It is a
+/// quorum by itself, so it goes on. But only node 1 can have made that change, so it has forgotten
+/// it. Several members prove less: copies of a quorum of them may have made the change.
+bool HistoryChecks::is_outdated(NodeId member,
+                                const MembersDigest& stale,
                                 const MembersDigest& moved,
                                 const MemberReport& report) const {
+  Membership alone;
+  alone.voters = {member};
+  if (stale.digest != digest_of_roles(alone)) return false;
   const auto fork = report.history ? core::find_fork(history(), *report.history) : std::nullopt;
   return fork && stale.digest != moved.digest && stale.from < *fork && *fork <= moved.from &&
          report.founding_digest == state_.membership()->founding_digest;
 }
 
-bool HistoryChecks::is_rival(const MemberReport& report) const {
+bool HistoryChecks::is_rival(NodeId peer, const MemberReport& report) const {
   return report.has_leader && report.members.digest != members().digest &&
-         !is_outdated(report.members, members(), report);
+         !is_outdated(peer, report.members, members(), report);
 }
 
 std::optional<std::string> HistoryChecks::judge(NodeId peer, const MemberReport& report) {
@@ -113,7 +126,7 @@ std::optional<std::string> HistoryChecks::judge(NodeId peer, const MemberReport&
   // A follower may not have applied a change that its side has made too.
   const bool is_current = state_.leads() && state_.has_dispatched_this_term() &&
                           state_.dispatched().last.index >= node_.status().commit;
-  if (is_current && is_outdated(members(), report.members, report)) {
+  if (is_current && is_outdated(state_.options().self.id, members(), report.members, report)) {
     failures_.stop_with_verdict(
         {Errc::corrupt_data,
          "member " + to_string(peer) +

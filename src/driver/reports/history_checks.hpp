@@ -45,7 +45,7 @@ class HistoryChecks {
   [[nodiscard]] bool finds_own_loss(NodeId peer, const MemberReport& report, Index commit);
 
   /// Returns whether the differing sender of `report` serves too, and nothing shows it to be wrong.
-  [[nodiscard]] bool is_rival(const MemberReport& report) const;
+  [[nodiscard]] bool is_rival(NodeId peer, const MemberReport& report) const;
 
   [[nodiscard]] core::History history() const;
   [[nodiscard]] MembersDigest members() const;
@@ -57,9 +57,10 @@ class HistoryChecks {
  private:
   [[nodiscard]] std::optional<std::string> compare_histories(const MemberReport& report) const;
   [[nodiscard]] std::optional<std::string> compare_members(const MemberReport& report) const;
-  /// Returns whether the side with the members `stale` has returned to older data than that with
-  /// `moved`.
-  [[nodiscard]] bool is_outdated(const MembersDigest& stale,
+  /// Returns whether `member` is alone in `stale`, and has returned to older data than the side
+  /// with `moved`.
+  [[nodiscard]] bool is_outdated(NodeId member,
+                                 const MembersDigest& stale,
                                  const MembersDigest& moved,
                                  const MemberReport& report) const;
   [[nodiscard]] bool has_joined_with_other_founders(const MemberReport& report) const;

@@ -21,6 +21,15 @@ Probation::Probation(const DriverState& state, const Recovered& recovered)
   if (recovered.acquitting_store == state.options().self.store) verdict_.reset();
 }
 
+/// Two peers that both refuse the member would otherwise cause a write with each refusal.
+bool Probation::impose(base::Verdict verdict) {
+  accepted_by_.clear();
+  is_vouched_for_ = false;
+  if (verdict_ && verdict_->reason == verdict.reason) return false;
+  verdict_ = verdict;
+  return true;
+}
+
 void Probation::on_accepted(NodeId peer, const MemberReport& report, EntryId committed) {
   // This member may have acknowledged an entry whose commit the peer has forgotten in a power cut.
   const EntryId needed = verdict_ && concerns_acknowledgements(*verdict_)

@@ -16,6 +16,9 @@ class Probation {
  public:
   Probation(const DriverState& state, const Recovered& recovered);
 
+  /// Begins the wait anew. Returns whether `verdict` has taken the place of one with another
+  /// reason, or of none, and so must be stored.
+  [[nodiscard]] bool impose(base::Verdict verdict);
   /// The sender of `report` has confirmed a report of this process, and has the same history up to
   /// `committed`.
   void on_accepted(NodeId peer, const MemberReport& report, EntryId committed);

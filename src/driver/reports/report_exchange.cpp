@@ -298,7 +298,7 @@ void ReportExchange::on_difference(Peer& peer,
                                    const MemberReport& report,
                                    const std::string& difference) {
   ignore(peer.id, difference);
-  peer.is_rival = checks_.is_rival(report);
+  peer.is_rival = checks_.is_rival(peer.id, report);
   // The two leaders may not be members of each other's groups, and then never meet.
   if (std::holds_alternative<HeartbeatRequest>(envelope.message)) send(peer.id, bare_report());
 }
@@ -317,6 +317,8 @@ bool ReportExchange::on_agreement(Peer& peer,
     probation_.on_accepted(peer.id, report, *peer.committed);
   // It needs this member's history, even if a replica has restarted on the same connection.
   if (report.has_verdict) await(peer, Awaited::confirmation);
+  if (report.has_verdict && report.health.error == Errc::history_mismatch)
+    listener_.on_peer_waits(peer.id);
   remember(peer, report);
   return true;
 }

@@ -45,6 +45,8 @@ class ReportExchange {
    public:
     virtual void on_settings_changed() = 0;
     virtual void on_peer_failed() = 0;
+    /// The peer has a verdict, and takes no part until somebody vouches for it.
+    virtual void on_peer_waits(NodeId peer) = 0;
     virtual void on_older_copy(NodeId accuser) = 0;
   };
 

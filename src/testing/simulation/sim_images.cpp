@@ -36,6 +36,27 @@ bool is_bystander_ahead(const SimGroup& group) {
   return of_bystanders > of_candidates;
 }
 
+bool takes_part(const SimReplica& replica) {
+  return replica.is_up() && !replica.driver().probation().verdict();
+}
+
+/// Returns whether some data voter has a quorum of members without a verdict that share its history
+/// and its members.
+bool has_free_quorum(const SimGroup& group) {
+  return std::ranges::any_of(group.serving(), [&](const SimReplica* one) {
+    if (!takes_part(*one)) return false;
+    const Membership& members = *one->driver().membership();
+    const auto agrees = [&](NodeId id) {
+      const SimReplica& other = *group.replicas.at(id);
+      return takes_part(other) && !other.is_witness() &&
+             other.driver().membership()->voters == members.voters &&
+             !one->driver().reports().is_ignored(id) &&
+             !core::find_difference(applied_history_of(*one), applied_history_of(other));
+    };
+    return members.is_voter(one->id()) && core::is_quorum(members, agrees);
+  });
+}
+
 }  // namespace
 
 // --- what happens
@@ -210,6 +231,7 @@ bool SimImages::grow_to(std::size_t count) {
 /// other members are a quorum by what they know.
 void SimImages::forget_growth() {
   SimGroup& group = world_.group({});
+  const bool is_alone = group.membership().members.size() == 1;
   std::vector<std::pair<SimHost*, SimHost::Image>> images;
   for (const NodeId voter : group.membership().voters) {
     SimHost& host = group.replicas.at(voter)->host();
@@ -238,10 +260,10 @@ void SimImages::forget_growth() {
     --host->faults.down;
   write_for(seconds(20));
   for (const auto& [member, value] : read_everywhere(group)) {
-    require(!has_forked || !restored_.contains(&group.replicas.at(member)->host()),
+    require(!has_forked || !is_alone || !restored_.contains(&group.replicas.at(member)->host()),
             "images: ",
             member,
-            " serves although its side has forgotten the growth",
+            " serves alone although it has forgotten the growth",
             world_.describe());
   }
   world_.marks.hit_if(has_forked, "images: growth forgotten");
@@ -410,13 +432,14 @@ std::map<NodeId, ListValue> SimImages::read_everywhere(SimGroup& group) {
 void SimImages::compare_those_that_serve(SimGroup& group) {
   const auto seen = read_everywhere(group);
   const auto is_judged = [&](const auto& each) { return each.first->group().id == group.id; };
-  require(!seen.empty() || world_.is_cut_short() ||
-              world_.marks.excuses(is_bystander_ahead(group),
-                                   "excuse: only a member that cannot lead is up to date") ||
-              world_.marks.excuses(std::ranges::any_of(judged_, is_judged),
-                                   "excuse: nobody serves after a verdict"),
-          "images: nobody serves, and no member says why",
-          world_.describe());
+  require(
+      !seen.empty() || world_.is_cut_short() ||
+          world_.marks.excuses(is_bystander_ahead(group),
+                               "excuse: only a member that cannot lead is up to date") ||
+          world_.marks.excuses(std::ranges::any_of(judged_, is_judged) && !has_free_quorum(group),
+                               "excuse: nobody serves after a verdict"),
+      "images: nobody serves, and no member says why",
+      world_.describe());
   const bool has_alert = std::ranges::any_of(
       group.serving(), [](const SimReplica* each) { return each->driver().reports().has_rival(); });
   for (const auto& [member, value] : seen) {

@@ -14,8 +14,8 @@
 namespace raftkit::testing {
 
 /// Raft promises nothing here, so all other checks are off. Instead, these must hold:
-/// - I1: The members that serve in the end have the same state, or raise an alert. A side that has
-///   forgotten its growth stops.
+/// - I1: The members that serve in the end have the same state, or raise an alert. A sole voter
+///   that has forgotten its growth stops.
 /// - I2: No snapshot replaces a state by one that does not continue it.
 /// - I3: Wiped founders that have been told of their loss do not serve again.
 /// - I4: A clone stops, no member listens to it, and its original goes on.

@@ -119,6 +119,7 @@ inline constexpr auto kMarks = std::to_array<std::string_view>({
     "follower: lost the election",
     "follower: no message from the leader within the election timeout",
     "follower: not a voter any more",
+    "follower: told to step down",
     "forwarded proposal at a node that leads no more",
     "heartbeat from an old term",
     "heartbeat round confirmed late",

@@ -202,6 +202,7 @@ class SimReplica final : public runtime::GroupTracer {
   bool is_dismissed_ = false;
   bool is_forced_ = false;
   bool has_had_state_ = false;
+  bool has_verdict_ = false;             // at its start, or at its last flush
   std::optional<milliseconds> promise_;  // that it has published in its last run
   SimTime bound_until_{};                // by a longer promise of the run before
 

@@ -42,6 +42,7 @@ void SimReplica::on_recovered(runtime::Group& group, const driver::Recovered& re
   is_starting_ = world_.options.owned;
   ticks_without_leader_ = ticks_of_silence_ = 0;
   awaits_first_restore_ = recovered.restore.has_value();
+  has_verdict_ = recovered.verdict.has_value();
 }
 
 /// A move draws the ID of its new member by itself.
@@ -280,6 +281,9 @@ void SimReplica::on_flushed() {
           " counts a snapshot as applied that it has yet to restore");
   if (driver().is_published() && !driver().leads())
     promise_ = milliseconds(driver().options().self.settings.promise_milliseconds);
+  const std::optional<base::Verdict>& verdict = driver().probation().verdict();
+  if (!std::exchange(has_verdict_, verdict.has_value()) && verdict && world_.images != nullptr)
+    world_.images->on_verdict(*this, {Errc::corrupt_data, verdict->describe()});
   const auto unfit_before = std::exchange(unfit_, {});
   if (driver().soft_state().role != Role::leader) return;
   for (const NodeId voter : driver().membership()->voters) {

@@ -222,7 +222,8 @@ void SimTraffic::on_peer(PeerReport report) {
   // After a second founding, the refusal is mutual.
   const bool alerts =
       is_told && world_.images != nullptr && replica->driver().reports().is_ignored(report.peer);
-  require(!is_told || alerts || !replica->driver().takes_requests(),
+  require(!is_told || alerts || !replica->driver().takes_requests() ||
+              replica->driver().probation().is_waiting(),
           "identity: ",
           host_.id(),
           " keeps running with a data directory that differs from the one that ",

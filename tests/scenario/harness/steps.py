@@ -5,7 +5,7 @@ import subprocess
 
 from harness.cases import Failed, expect
 from harness.http_calls import fetch
-from harness.members import NAMES, SLOWDOWN, etcdctl
+from harness.members import NAMES, SLOWDOWN, etcdctl, wait_until
 
 END_SECONDS = 30 * SLOWDOWN
 REMOVED = 3  # the exit status of a member that was removed from its cluster
@@ -22,6 +22,18 @@ def refused(cluster, member, status, *wanted, **changed):
     before = len(cluster.log(member)) if os.path.exists(f"{cluster.data(member)}.log") else 0
     process = cluster.start_member(member, **changed)
     ended(cluster, member, process, status, before, *wanted)
+
+
+def accused(cluster, member, *wanted, **changed):
+    """Starts the member with the changed options; it must say `wanted` with a verdict. It then keeps running."""
+    before = len(cluster.log(member)) if os.path.exists(f"{cluster.data(member)}.log") else 0
+    cluster.start_member(member, **changed)
+    await_verdict(cluster, member, before, *wanted)
+
+
+def await_verdict(cluster, member, before, *wanted):
+    wait_until(f"member {member} has a verdict", lambda: "verdict_stored" in cluster.log(member)[before:])
+    expect(cluster.log(member)[before:], *wanted)
 
 
 def ended(cluster, member, process, status, before, *wanted):

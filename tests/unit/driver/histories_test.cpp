@@ -1,4 +1,5 @@
 // Who stops when histories or data directories differ: rules H1 to H3 and H5 of docs/protocol.md.
+#include "base/random.hpp"
 #include "reported_replica.hpp"
 
 namespace raftkit::test::histories_test {
@@ -8,7 +9,10 @@ using Kind = LoneReplica::Kind;
 using Reason = base::Verdict::Reason;
 
 struct Follower : ReportedReplica {
-  explicit Follower(std::uint64_t commit = 4) { begin(commit); }
+  explicit Follower(std::uint64_t commit = 4, std::size_t count = 3)
+      : ReportedReplica(founders(count)) {
+    begin(commit);
+  }
 
   /// Returns fork_of() for a side whose members have changed after the fork.
   MemberReport grown_fork_of(std::uint64_t peer) {
@@ -32,6 +36,19 @@ struct Leader : Follower {
     hear(2, HeartbeatResponse{.read_round = 1}, node->term());
     acknowledge_all();
     REQUIRE(node->membership()->contains(NodeId{4}));
+  }
+};
+
+struct SoleVoter : Follower {
+  SoleVoter() : Follower(4, 1) {
+    tick(50);
+    REQUIRE(node->leads());
+  }
+  void change(MemberOperation operation) {
+    node->membership_requests().request_change(
+        {.steps = {{operation, {NodeId{4}}}}},
+        [](error_code code, const driver::Proposed&) { CHECK_FALSE(code); });
+    tick(2);
   }
 };
 
@@ -249,20 +266,30 @@ TEST_CASE("A heartbeat for what is committed here shows no loss of this member",
   CHECK(member.has_stopped_for(Reason::only_copy, 2));
 }
 
-TEST_CASE("The leader of a side that has forgotten a membership change stops",
+TEST_CASE("A sole voter that has forgotten a membership change stops or waits",
           "[driver][histories]") {
-  Leader leader;
-  const std::uint64_t sender = GENERATE(3U, 9U);
-  leader.tell(sender, leader.grown_fork_of(sender));
-  CHECK(leader.has_stopped_for(Reason::outdated, sender));
+  SoleVoter leader;
+  const bool waits = GENERATE(false, true);
+  leader.options.waits_with_verdict = waits;
+  leader.node.reset();
+  leader.start();
+  leader.tick(50);
+
+  leader.tell(9, leader.grown_fork_of(9));
+  leader.tick(50);
+
+  CHECK(leader.stored_verdict().value().reason == Reason::outdated);
+  CHECK(leader.has_stopped_for(Reason::outdated, 9) != waits);
+  CHECK((!waits || !leader.node->leads()));
 }
 
-TEST_CASE("A leader that is not provably outdated goes on, with an alert", "[driver][histories]") {
-  Leader leader;
+TEST_CASE("A sole voter that is not provably outdated goes on, with an alert",
+          "[driver][histories]") {
+  SoleVoter leader;
   MemberReport report = leader.grown_fork_of(3);
-  bool is_contested = true;
   SECTION("both sides have changed their members") {
-    leader.add_learner();
+    leader.change(MemberOperation::make_learner);
+    leader.change(MemberOperation::remove);
   }
   SECTION("the other side's change precedes the fork") {
     report.members.from = Index{3};
@@ -276,26 +303,45 @@ TEST_CASE("A leader that is not provably outdated goes on, with an alert", "[dri
       report.history->lineage =
           core::extend_lineage(report.history->lineage, {at(9 + each, 4 + each), 1});
   }
-  SECTION("the other side has no leader") {
+
+  leader.tell(3, report);
+
+  CHECK(leader.ports.failures.empty());
+  CHECK(leader.node->reports().has_rival());
+}
+
+TEST_CASE("A leader of several members goes on, and alerts if the other side does too",
+          "[driver][histories]") {
+  Leader leader;
+  MemberReport report = leader.grown_fork_of(3);
+  constexpr std::uint64_t sender = 3;
+  bool is_contested = true;
+  SECTION("only the other side has changed its members") {}
+  SECTION("only this side has") {
+    report = leader.fork_of(3);
     leader.add_learner();
+  }
+  SECTION("the other side has no leader") {
     is_contested = report.leads = report.has_leader = false;
   }
   SECTION("the other side counts the same members") {
     report.members.digest -= 2;
     is_contested = false;
   }
-  SECTION("the other side is the outdated one") {
+  SECTION("the other side is an outdated sole voter") {
     report = leader.fork_of(3);
+    const std::uint64_t voters = base::Random(base::Random(sender).next()).next() | 1U;
+    report.members.digest = base::Random(base::Random(voters).next() | 1U).next() | 1U;
     leader.add_learner();
     is_contested = false;
   }
 
-  leader.tell(3, report);
+  leader.tell(sender, report);
 
   CHECK(leader.ports.failures.empty());
   CHECK(leader.node->differing_peers() == 1);
   CHECK(leader.node->reports().has_rival() == is_contested);
-  leader.disconnect(3);
+  leader.disconnect(sender);
   CHECK_FALSE(leader.node->reports().has_rival());
 }
 

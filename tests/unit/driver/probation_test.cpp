@@ -169,6 +169,74 @@ TEST_CASE("A verdict stays until the member has what its voucher has committed",
   CHECK(member.log->load({}).value().value().hard_state.voted_for == NodeId{3});
 }
 
+TEST_CASE("Only the voucher can change the goal of a verdict, and only downwards",
+          "[driver][probation]") {
+  Accused member(Reason::lost_entries);
+  member.tell(2, member.answer_of(2, 5));
+
+  SECTION("another peer has less") {
+    member.tell(3, member.answer_of(3, 4));
+    CHECK(member.stored_verdict());
+    CHECK_FALSE(member.votes_for(at(2, 4)));
+  }
+  SECTION("the voucher has gone on") {
+    member.tell(2, member.answer_of(2, 9));
+    member.hear(3, append_of(at(2, 4), {2}, 5), Term{3});
+    CHECK_FALSE(member.stored_verdict());
+  }
+}
+
+TEST_CASE("A member can wait for the end of its verdict without a restart", "[driver][probation]") {
+  ReportedReplica member;
+  member.options.waits_with_verdict = true;
+  member.begin();
+  const MemberReport before = member.answer_of(2);
+  const auto vouch = [&](MemberReport report) {
+    report.stamp = ++member.stamps;
+    report.leads = report.has_leader = true;
+    member.tell(2, report);
+  };
+
+  for (int each = 0; each < 2; ++each)
+    member.hear(2, HeartbeatRequest{Index{9}}, Term{2});
+
+  CHECK(member.stored_verdict().value().reason == Reason::lost_entries);
+  CHECK_FALSE(member.node->soft_state().leader);
+  CHECK(member.metrics.gauges[GaugeMetric::has_verdict] == 1);
+  vouch(before);
+  CHECK(member.node->probation().is_waiting());
+
+  vouch(member.answer_of(2, 5));
+  member.hear(2, HeartbeatRequest{Index{9}}, Term{2});
+  CHECK(member.node->probation().is_waiting());
+
+  vouch(member.answer_of(2, 5));
+  member.hear(2, append_of(at(2, 4), {2}, 5), Term{2});
+  CHECK_FALSE(member.stored_verdict());
+  CHECK(member.ports.health == std::vector{Kind::verdict_stored, Kind::verdict_lifted});
+  CHECK(member.ports.failures.empty());
+}
+
+TEST_CASE("A leader forgets what a member has acknowledged while that waits with a verdict",
+          "[driver][probation]") {
+  ReportedReplica leader;
+  leader.begin();
+  leader.win_election();
+  leader.acknowledge_all();
+  const Index commit = leader.node->status().commit;
+  MemberReport report = leader.answer_of(2);
+  report.has_verdict = GENERATE(false, true);
+  const bool waits = GENERATE(false, true);
+  if (waits) report.health = {{}, driver::Condition::unsound, Errc::history_mismatch};
+
+  leader.tell(2, report);
+
+  const RaftStatus status = leader.node->status();
+  const auto progress = std::ranges::find(status.progress, NodeId{2}, &ProgressStatus::node);
+  CHECK((progress->match == Index{0}) == (report.has_verdict && waits));
+  CHECK(status.commit == commit);
+}
+
 TEST_CASE("A duplicate, or a member that 0.5.0 has barred, needs all other voters",
           "[driver][probation]") {
   Accused member(GENERATE(NodeId{~std::uint64_t{0}},
