@@ -11,6 +11,7 @@
 #include "assembly/placed_host.hpp"
 #include "assembly/startup.hpp"
 #include "base/no_throw.hpp"
+#include "base/origin.hpp"
 #include "base/text/text.hpp"
 #include "storage/snapshots/group_directory.hpp"
 
@@ -188,7 +189,9 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   Result<void> check_not_alone(LogStorage& log_store) const {
     auto* shared = dynamic_cast<SharedLog*>(&log_store);
     if (shared == nullptr) return {};
-    const LogCatalog catalog = shared->catalog();
+    LogCatalog catalog = shared->catalog();
+    std::erase_if(catalog.erased,
+                  [](const auto& each) { return each.group == base::kOriginGroup; });
     if (!catalog.erased.empty()) return {};  // Its groups may have moved to other hosts.
     std::vector<GroupId> groups;
     for (const ReplicaId& replica : catalog.stored)

@@ -3,6 +3,7 @@
 #include "raftkit/detail/awaited.hpp"
 
 #include "base/records.hpp"
+#include "base/text/text.hpp"
 
 namespace raftkit::control {
 
@@ -113,6 +114,11 @@ HostReport Target::make_report() const {
   }
   Member& own = report.hosts[self.id];
   own = {self.id, self.name, self.peer_urls.empty() ? own.peer_urls : self.peer_urls};
+  if (const auto foreign = engine->hub().links().foreign_caller()) {
+    report.problem = "the host at " + config::join(foreign->peer_urls) +
+                     " belongs to another cluster that was founded with the same options. Stop the "
+                     "hosts of the wrong cluster, and start them with empty data directories";
+  }
   if (host != nullptr) add_host_status(report, host->status());
   return report;
 }

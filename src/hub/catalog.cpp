@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "base/origin.hpp"
 #include "base/random.hpp"
 
 namespace raftkit::hub {
@@ -57,6 +58,12 @@ std::optional<NodeId> Catalog::member_of(GroupId group) const {
 bool Catalog::has_erased(GroupId group) const {
   const auto at = erased_.lower_bound({group, NodeId{0}});
   return at != erased_.end() && at->group == group;
+}
+
+std::uint64_t Catalog::origin() const {
+  return has_erased(base::kOriginGroup)
+             ? erased_.lower_bound({base::kOriginGroup, NodeId{0}})->member.value
+             : 0;
 }
 
 std::vector<GroupId> Catalog::groups() const {

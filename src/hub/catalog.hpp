@@ -42,6 +42,8 @@ class Catalog {
   /// Returns whether any replica of the group was erased here.
   [[nodiscard]] bool has_erased(GroupId group) const;
   [[nodiscard]] bool is_erased(const ReplicaId& replica) const { return erased_.contains(replica); }
+  /// Returns the origin that the log has stored, or 0.
+  [[nodiscard]] std::uint64_t origin() const;
   [[nodiscard]] std::size_t size() const { return stored_.size(); }
   [[nodiscard]] std::vector<GroupId> groups() const;
 

@@ -10,6 +10,7 @@ Hub::Hub(HubOptions options, const StoredLog& stored, HostPorts& ports, MetricsS
     : context_{std::move(options), ports, {metrics}},
       catalog_(context_.options.self, context_.options.max_groups, stored.catalog) {
   keeper_.set_state(stored.bytes, false);
+  context_.links.set_origin(catalog_.origin());
 }
 
 // --- groups
@@ -170,6 +171,7 @@ Replica* Hub::find_or_deny(NodeId host, const Notice& notice) {
 }
 
 void Hub::receive(Envelope&& envelope, StoreId store) {
+  if (context_.links.is_foreign(envelope.from)) return;
   const Notice address{
       NoticeKind::wake, envelope.group, sender_of(envelope), receiver_of(envelope)};
   if (Replica* replica = find_or_deny(envelope.from, address))

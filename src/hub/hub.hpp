@@ -85,6 +85,8 @@ class Hub {
   void erase_log(GroupId group, LogHandler done, const std::vector<NodeId>& departures = {});
   /// Writes the tombstone of departure_of(), also for a group that is not stored.
   void record_departure(GroupId group, NodeId departure = departure_of(0));
+  /// Makes this host one of the cluster with that origin. Repeat it until the catalog has it.
+  void store_origin(std::uint64_t origin);
   /// The caller owns the result, and must keep it until remove() has completed.
   /// Errors: those of Driver::create() · the hub's failure.
   [[nodiscard]] Result<std::unique_ptr<Replica>> add(GroupId group,

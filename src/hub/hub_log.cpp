@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "base/origin.hpp"
 #include "hub/hub.hpp"
 
 namespace raftkit::hub {
@@ -32,6 +33,11 @@ void Hub::record_departure(GroupId group, NodeId departure) {
   context_.log.erase({group, departure}, [this, group, departure](const Result<void>& outcome) {
     if (outcome) catalog_.erased({group, departure});
   });
+}
+
+void Hub::store_origin(std::uint64_t origin) {
+  context_.links.set_origin(origin);
+  record_departure(base::kOriginGroup, NodeId{origin});
 }
 
 void Hub::erase_log(GroupId group, LogHandler done, const std::vector<NodeId>& departures) {

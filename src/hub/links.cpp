@@ -82,6 +82,7 @@ void Links::announce() {
   if (std::exchange(is_announced_, true)) return;
   std::erase_if(links_, [this](const auto& each) {
     if (each.second.users > 0 || each.second.keep_until > now_) return false;
+    foreign_.erase(each.first);
     tickets_.give_back(each.first);
     tickets_.on_ticket(each.first, 0);
     if (former_urls_.size() >= kMostHosts) former_urls_.clear();
@@ -90,13 +91,17 @@ void Links::announce() {
   });
   std::vector<PeerAddress> peers;
   peers.reserve(links_.size());
-  for (const auto& [host, link] : links_) {
-    PeerAddress& peer = peers.emplace_back(PeerAddress{host});
-    for (const auto& [url, count] : link.urls)
-      peer.peer_urls.push_back(url);
-    if (peer.peer_urls.empty()) peer.peer_urls = link.last_urls;
-  }
+  for (const auto& [host, link] : links_)
+    peers.push_back(address_of(host, link));
   ports_.set_peers(std::move(peers));
+}
+
+PeerAddress Links::address_of(NodeId host, const Link& link) {
+  PeerAddress peer{host};
+  for (const auto& [url, count] : link.urls)
+    peer.peer_urls.push_back(url);
+  if (peer.peer_urls.empty()) peer.peer_urls = link.last_urls;
+  return peer;
 }
 
 // --- inputs
@@ -128,6 +133,14 @@ Links::Arrival Links::on_notices(NodeId host, const Notices& notices) {
   const auto at = links_.find(host);
   if (at == links_.end()) return Arrival::unknown_host;
   Link& link = at->second;
+  link.wants_beats = notices.wants_beats;
+  if (notices.wants_beats) keep(link);
+  if (origin_ != 0 && notices.origin != 0 && notices.origin != origin_) {
+    if (foreign_.insert_or_assign(host, now_).second)
+      ports_.observe({HostEvent::Kind::peer_foreign, host});
+    return Arrival::unknown_host;
+  }
+  foreign_.erase(host);
   const bool is_same_process = link.heard_since && notices.epoch == link.epoch;
   const bool is_in_order = is_same_process && notices.number == link.expected_number;
   if (!link.heard_since) ports_.observe({HostEvent::Kind::peer_heard, host});
@@ -137,13 +150,11 @@ Links::Arrival Links::on_notices(NodeId host, const Notices& notices) {
                     options_.tick_milliseconds;
   link.epoch = notices.epoch;
   link.expected_number = notices.number + 1;
-  link.wants_beats = notices.wants_beats;
   link.cannot_write = notices.cannot_write;
   link.version = notices.version;
   tickets_.on_grant(host, notices.granted_ticket);
   // A host that cannot hear the grant must not hold a place.
   set_ticket_of(host, link.connection ? notices.ticket : 0);
-  if (notices.wants_beats) keep(link);
   return is_in_order ? Arrival::in_order : Arrival::after_gap;
 }
 
@@ -230,7 +241,8 @@ void Links::send(NodeId host, Link& link) {
                           Notices::kVersion,
                           tickets_.asked_of(host),
                           tickets_.granted_to(host),
-                          options_.tick_milliseconds};
+                          options_.tick_milliseconds,
+                          origin_};
     if (link.connection && link.carries_groups) ports_.queue_notices(host, encode(notices));
   } while (!rest.empty());
 }
@@ -268,6 +280,15 @@ bool Links::takes_commit_notices(NodeId host) const {
 bool Links::is_heard(NodeId host) const {
   const Link* link = find(host);
   return link != nullptr && link->heard_since;
+}
+
+std::optional<PeerAddress> Links::foreign_caller() const {
+  constexpr std::uint64_t timeouts = 3;
+  for (const auto& [host, heard_at] : foreign_) {
+    if (now_ < heard_at + timeouts * options_.election_timeout_ticks)
+      return address_of(host, links_.at(host));
+  }
+  return std::nullopt;
 }
 
 bool Links::cannot_write(NodeId host) const {

@@ -23,6 +23,9 @@ namespace raftkit::hub {
 /// from the strand that runs the groups. A host is *heard* until an election timeout, or four of
 /// its own intervals if that is more, pass without a beat, or until its port refuses a connection.
 ///
+/// A host whose beat names another origin than this host's is *foreign*, and is never heard. It
+/// still gets beats, so that it finds out too.
+///
 /// Owner: hub.
 class Links {
  public:
@@ -45,7 +48,7 @@ class Links {
 
   void on_report(const PeerReport& report);
   enum class Arrival : std::uint8_t {
-    unknown_host,
+    unknown_host,  ///< or a foreign one
     in_order,
     after_gap,  ///< notices may have been lost, or the host was not heard before
   };
@@ -59,6 +62,7 @@ class Links {
   void notify_all(const Notice& notice);
   /// Sets what the next notices say about this host's disk.
   void set_cannot_write(bool cannot_write) { cannot_write_ = cannot_write; }
+  void set_origin(std::uint64_t origin) { origin_ = origin; }
   /// Keeps a ticket at each host for which `is_wanted` holds, and at no other.
   void keep_tickets(const std::function<bool(NodeId)>& is_wanted);
   /// The host's next snapshot waits behind those of other senders.
@@ -79,6 +83,11 @@ class Links {
   /// The host has granted a ticket, or cannot be asked for one.
   [[nodiscard]] bool admits_snapshot(NodeId host) const;
   [[nodiscard]] bool is_heard(NodeId host) const;
+  [[nodiscard]] std::uint64_t origin() const { return origin_; }
+  /// Returns whether the host's last beat was foreign. Nothing that it sends may be used.
+  [[nodiscard]] bool is_foreign(NodeId host) const { return foreign_.contains(host); }
+  /// Returns a foreign host that has sent a beat within the last few election timeouts.
+  [[nodiscard]] std::optional<PeerAddress> foreign_caller() const;
   [[nodiscard]] bool cannot_write(NodeId host) const;
   [[nodiscard]] bool says_cannot_write() const { return cannot_write_; }
   /// Returns the ticks for which the host has been heard without a break.
@@ -114,6 +123,7 @@ class Links {
   Link& find_or_add(NodeId host);
   void set_ticket_of(NodeId host, std::uint64_t ticket);
   void keep(Link& link) const;
+  [[nodiscard]] static PeerAddress address_of(NodeId host, const Link& link);
   void send(NodeId host, Link& link);
 
   const HubOptions& options_;
@@ -123,6 +133,8 @@ class Links {
   /// Of links that have ended. The transport lingers, so a message from such a host can still
   /// renew the link, and the host then never introduces itself again.
   std::map<NodeId, std::vector<std::string>> former_urls_;
+  std::uint64_t origin_ = 0;
+  std::map<NodeId, std::uint64_t> foreign_;  // with the tick of the last beat
   SnapshotTickets tickets_{options_.max_snapshots};
   bool is_announced_ = true;
   bool has_output_ = false;

@@ -53,6 +53,7 @@ Bytes encode(const Notices& notices) {
   writer.varint(7, notices.ticket);
   writer.varint(8, notices.granted_ticket);
   writer.varint(9, notices.beat_milliseconds);
+  writer.varint(10, notices.origin);
   for (const Notice& notice : notices.notices) {
     writer.nested(3, [&] {
       writer.varint(1, static_cast<std::uint64_t>(notice.kind));
@@ -85,6 +86,7 @@ Result<Notices> decode_notices(const Bytes& bytes) {
     if (*field == 7) notices.ticket = reader.number();
     if (*field == 8) notices.granted_ticket = reader.number();
     if (*field == 9) notices.beat_milliseconds = static_cast<std::uint32_t>(reader.number());
+    if (*field == 10) notices.origin = reader.number();
     if (*field != 3) continue;
     const auto notice = notice_from(reader.text());
     if (!notice) return notice.error();

@@ -80,6 +80,7 @@ struct Notices {
   std::uint64_t ticket = 0;          ///< the sender wants to send a snapshot; see SnapshotTickets
   std::uint64_t granted_ticket = 0;  ///< the receiver may send one
   std::uint32_t beat_milliseconds = 0;  ///< the sender's heartbeat interval; 0 up to 0.4.0
+  std::uint64_t origin = 0;             ///< the random ID of the sender's placed cluster, if any
 
   friend bool operator==(const Notices&, const Notices&) = default;
 };

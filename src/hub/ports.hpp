@@ -25,6 +25,7 @@ struct HostEvent {
     disk_hung,    ///< the host hands its leaderships over
     peer_silent,  ///< nothing has come from `peer` for an election timeout
     peer_heard,
+    peer_foreign,     ///< `peer` has another origin
     founders_differ,  ///< `peer` has founded `group` with another list
     member_differs,   ///< `peer` expects the member `detail` of `group` here
     compaction_held,

@@ -4,6 +4,7 @@
 #include <iomanip>
 #include <ostream>
 
+#include "base/origin.hpp"
 #include "base/verdict.hpp"
 #include "inspect/print.hpp"
 
@@ -177,7 +178,12 @@ std::string to_text(const std::vector<ReplicaId>& replicas) {
 }
 
 void print(std::ostream& out, const HostReport& host) {
-  const auto& [stored, erased] = host.catalog;
+  auto [stored, erased] = host.catalog;
+  const auto origin = std::ranges::find(erased, base::kOriginGroup, &ReplicaId::group);
+  if (origin != erased.end()) {
+    out << "  origin of the cluster: " << to_string(origin->member) << '\n';
+    erased.erase(origin);
+  }
   out << "  groups: " << stored.size() << (stored.empty() ? "" : " (" + to_text(stored) + ")")
       << "\n  erased replicas: " << erased.size()
       << (erased.empty() ? "" : " (in groups " + to_text(erased) + ")")

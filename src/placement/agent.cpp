@@ -96,6 +96,7 @@ HostReport Agent::make_report() {
   HostReport report{site_.self(), site_.list().version};
   report.stored = catalog.groups();
   report.replicas = site_.rules().replicas;
+  report.origin = site_.origin();
   report.has_backup = !site_.setup().backup.empty();
   report.has_history = !site_.list().is_begun &&
                        std::ranges::any_of(site_.rules().first_groups, [&](const auto& each) {

@@ -39,6 +39,7 @@ void HostList::apply(const ListChange& change) {
     if (own.stage != Stage::placed || group.founders.empty() || group.founders == own.founders)
       own = group;
   }
+  origin = change.origin.value_or(origin);
   is_paused = change.paused.value_or(is_paused);
   is_begun = change.begun.value_or(is_begun);
   most_replicas = std::max(most_replicas, change.most_replicas.value_or(0));

@@ -73,6 +73,7 @@ struct ListChange {
   std::optional<bool> paused = {};
   std::optional<bool> begun = {};
   std::optional<std::size_t> most_replicas = {};
+  std::optional<std::uint64_t> origin = {};
 
   static auto fields(auto& self) {
     return std::tie(self.described,
@@ -83,7 +84,8 @@ struct ListChange {
                     self.placed,
                     self.paused,
                     self.begun,
-                    self.most_replicas);
+                    self.most_replicas,
+                    self.origin);
   }
 };
 
@@ -98,6 +100,7 @@ struct HostList {
   /// Founders that were forgotten. All hosts keep calling them, so that one which starts on an
   /// empty directory learns of the cluster.
   std::map<NodeId, Member> former_founders = {};
+  std::uint64_t origin = 0;  ///< the cluster's random ID; 0 until all hosts run 0.7.0 or later
 
   void apply(const ListChange& change);
   [[nodiscard]] History history_of(GroupId group) const;
@@ -111,7 +114,8 @@ struct HostList {
                     self.is_begun,
                     self.most_replicas,
                     self.departed,
-                    self.former_founders);
+                    self.former_founders,
+                    self.origin);
   }
 };
 using HostListPtr = std::shared_ptr<const HostList>;

@@ -66,6 +66,7 @@ struct HostReport {
   std::vector<Order> working = {};
   std::map<NodeId, Member> unlisted = {};  ///< hosts of the groups that it leads
   std::size_t replicas = 0;                ///< its PlacementOptions::replicas; 0 from raftkit 0.6.0
+  std::uint64_t origin = 0;                ///< that it has taken from a list
 
   static auto fields(auto& self) {
     return std::tie(self.self,
@@ -77,7 +78,8 @@ struct HostReport {
                     self.led,
                     self.working,
                     self.unlisted,
-                    self.replicas);
+                    self.replicas,
+                    self.origin);
   }
 };
 

@@ -9,6 +9,26 @@ namespace raftkit::placement {
 
 using runtime::Topic;
 
+namespace {
+
+/// Returns why the host serves nothing, or an empty text.
+std::string_view refusal_for(Site::Standing standing) {
+  switch (standing) {
+    case Site::Standing::replaced:
+      return "the cluster knows this host with another data directory; put that back, or wait "
+             "until the cluster has given it up and rebuilds its replicas";
+    case Site::Standing::twin:
+      return "this host has founded a second cluster, and the first knows it with another data "
+             "directory; keep this directory if it has taken writes, and start with the original "
+             "or an empty one";
+    case Site::Standing::member:
+      break;
+  }
+  return {};
+}
+
+}  // namespace
+
 // --- starting
 
 void Placement::prepare(HostParts& parts) {
@@ -55,10 +75,7 @@ void Placement::start() {
 /// Returns whether the cluster has a list, of which this data directory is no voter.
 bool Placement::is_list_elsewhere() const {
   const HostList& list = site_.list();
-  const auto own = list.hosts.find(site_.id());
-  const StoreId store = own == list.hosts.end() ? StoreId() : own->second.member.store;
-  if (site_.is_impostor() || (store != StoreId{0} && store != site_.self().member.store))
-    return true;
+  if (site_.is_impostor()) return true;
   const auto listed = list.groups.find(kHostListGroup);
   return listed != list.groups.end() && std::ranges::count(listed->second.hosts, site_.id()) == 0;
 }
@@ -96,15 +113,10 @@ void Placement::tick() {
   }
   if (coordinator_ != nullptr) coordinator_->tick();
   if (site_.is_stopping() || site_.now() % (site_.timeout_ticks() / 2) != 0) return;
-  // Its replicas are those of a second founding if the cluster knew it with another directory.
-  const auto former = site_.list().former_founders.find(site_.id());
-  if (former != site_.list().former_founders.end() &&
-      former->second.store != site_.self().member.store && site_.is_stored(kHostListGroup))
-    refuse_to_serve();
   maybe_found_list();
-  if (site_.is_impostor()) return;
+  if (site_.is_impostor()) publish({});
   if (!polled_at_ || site_.now() > *polled_at_ + 5 * site_.timeout_ticks()) seek_list();
-  if (site_.list().is_begun && !is_enlisting_) enlist();
+  if (site_.list().is_begun && !is_enlisting_ && !site_.is_impostor()) enlist();
   maybe_erase_old_list();
 }
 
@@ -120,15 +132,6 @@ void Placement::maybe_erase_old_list() {
   site_.order(kHostListGroup, {.only_if_stored = site_.catalog().member_of(kHostListGroup)});
 }
 
-void Placement::refuse_to_serve() {
-  if (!site_.mark_impostor()) return;
-  const std::string advice =
-      "the cluster knows this host with another data directory; put that back, or start with an "
-      "empty one and --initial-join";
-  site_.log().log(LogLevel::error, "host_replaced", advice);
-  publish({.waiting = {advice}});
-}
-
 Result<Bytes> Placement::on_poll(const Bytes& request) {
   const auto poll = base::decode_record<Poll>(request);
   if (!poll) return poll.error();
@@ -136,14 +139,13 @@ Result<Bytes> Placement::on_poll(const Bytes& request) {
   if (poll->list_version &&
       driver::era_of(poll->list_version->term) < driver::era_of(site_.list().version.term))
     return base::encode_record(agent_.make_report());
-  if (poll->store != StoreId{0} && poll->store != site_.self().member.store) refuse_to_serve();
-  if (!site_.is_impostor()) {
-    polled_at_ = site_.now();
-    site_.adopt(poll->list);
-    for (const Order& order : poll->orders)
-      agent_.carry_out(order);
-    publish(poll->overview);
+  polled_at_ = site_.now();
+  site_.adopt(poll->list);
+  site_.judge(poll->store);  // The list of a twin may have a higher version.
+  for (const Order& order : poll->orders) {
+    if (!site_.is_impostor()) agent_.carry_out(order);
   }
+  publish(poll->overview);
   return base::encode_record(agent_.make_report());
 }
 
@@ -262,9 +264,12 @@ void Placement::locate(GroupId group, detail::Completion<Result<std::vector<Memb
 // --- the status
 
 void Placement::publish(const Overview& overview) {
+  const std::string_view refusal = refusal_for(site_.standing());
+  if (std::exchange(logged_standing_, site_.standing()) != site_.standing() && !refusal.empty())
+    site_.log().log(LogLevel::error, "host_replaced", refusal);
   const std::lock_guard lock(mutex_);
   shown_list_ = site_.shared_list();
-  shown_ = overview;
+  shown_ = refusal.empty() ? overview : Overview{.waiting = {std::string(refusal)}};
 }
 
 ClusterStatus Placement::status() const {

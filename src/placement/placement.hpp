@@ -57,7 +57,6 @@ class Placement final : public runtime::HostLayer {
   [[nodiscard]] bool is_list_elsewhere() const;
   void maybe_found_list();
   void start_list();
-  void refuse_to_serve();
   [[nodiscard]] Result<Bytes> on_poll(const Bytes& request);
   void seek_list();
   void enlist();
@@ -75,6 +74,7 @@ class Placement final : public runtime::HostLayer {
   std::size_t searches_ = 0;
   bool is_enlisting_ = false;
   bool has_listened_ = false;
+  Site::Standing logged_standing_ = Site::Standing::member;
 
   mutable std::mutex mutex_;  // guards what follows: written by the strand, read by any thread
   HostListPtr shown_list_ = site_.shared_list();

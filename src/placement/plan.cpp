@@ -13,6 +13,7 @@ Plan make_plan(const HostList& list, const Survey& survey, const Rules& rules) {
 }
 
 Plan Planner::run() && {
+  if (list_.origin == 0) review_origin();
   review_hosts();
   if (!list_.is_begun) begin();
   if (rules_.replicas > list_.most_replicas) plan_.change.most_replicas = rules_.replicas;
@@ -44,6 +45,18 @@ Plan Planner::run() && {
 }
 
 // --- the hosts
+
+/// A list of 0.6.0 has no origin, and a replica of 0.6.0 drops it. After a rollback the hosts still
+/// have theirs, but do not report it. A second origin would make them refuse each other.
+void Planner::review_origin() {
+  plan_.needs_origin = true;
+  for (const auto& [id, listed] : list_.hosts) {
+    const std::optional<HostReport>& report = survey_.hosts.at(id).report;
+    if (report && report->origin != 0) plan_.change.origin = report->origin;
+    const bool has_none = report ? report->origin == 0 && report->replicas != 0 : listed.is_dead;
+    plan_.needs_origin = plan_.needs_origin && has_none;
+  }
+}
 
 void Planner::review_hosts() {
   std::set<NodeId> used;

@@ -28,6 +28,7 @@ class Planner {
   };
 
   // plan.cpp: the hosts, and the founding of groups
+  void review_origin();
   void review_hosts();
   void review_host(NodeId id, const ListedHost& listed, bool is_used);
   void review_report(NodeId id, const ListedHost& listed, const HostReport& report);

@@ -38,11 +38,19 @@ Rules Site::make_rules() const {
   return made;
 }
 
-/// Hosts 2 and 3 were lost, and host 1 was recovered. When they return, they are a quorum of the
-/// old history, and would acknowledge writes until their coordinator happens to poll host 1.
 void Site::tick() {
   ++now_;
-  if (is_informed_) return;
+  if (!is_informed_) ask_for_news();
+  if (now_ % timeout_ticks() == 0 && origin() != catalog().origin()) store_origin(origin());
+  // A lone founder has started without its volume while the others were down. Several hosts could
+  // as well be a new cluster that meets a leftover of an earlier one, so they only raise the alert.
+  if (self_.is_founder && list_->hosts.size() == 1 && links().foreign_caller())
+    standing_ = Standing::twin;
+}
+
+/// Hosts 2 and 3 were lost, and host 1 was recovered. When they return, they are a quorum of the
+/// old history, and would acknowledge writes until their coordinator happens to poll host 1.
+void Site::ask_for_news() {
   const std::vector<NodeId> hosts = peers();
   for (const NodeId host : hosts) {
     if (!requests().can_reach(host) || !has_answered_.try_emplace(host).second) continue;
@@ -67,8 +75,33 @@ void Site::ask_for_list(NodeId host, const std::function<void(bool)>& done) {
 void Site::adopt(const Result<Bytes>& encoded) {
   auto list = base::decode_record<HostList>(encoded);
   if (!list || list->version <= list_->version || engine_.is_finished()) return;
+  if (origin() != 0 && list->origin != 0 && list->origin != origin()) return;
+  if (const auto own = list->hosts.find(id()); own != list->hosts.end()) {
+    judge(own->second.member.store);
+  } else {
+    const bool is_suspect = has_unclaimed_data() && list->former_founders.contains(id());
+    judge(is_suspect ? list->former_founders.at(id()).store : StoreId());
+  }
+  if (standing_ == Standing::twin) return;
+  if (origin() == 0 && list->origin != 0) store_origin(list->origin);
   list_ = std::make_shared<const HostList>(*std::move(list));
   connect();
+}
+
+void Site::store_origin(std::uint64_t origin) {
+  engine_.hub().store_origin(origin);
+  engine_.schedule_turn();
+}
+
+bool Site::has_unclaimed_data() const {
+  return origin() == 0 && catalog().size() > (catalog().member_of(kHostListGroup) ? 1U : 0U);
+}
+
+void Site::judge(StoreId listed) {
+  if (standing_ == Standing::twin) return;
+  standing_ = Standing::member;
+  if (listed != StoreId{0} && listed != self_.member.store)
+    standing_ = has_unclaimed_data() ? Standing::twin : Standing::replaced;
 }
 
 void Site::read_list(Freshness freshness, const std::function<void(bool)>& done) {
@@ -107,7 +140,9 @@ void Site::connect() {
 
 std::vector<NodeId> Site::peers() const {
   std::vector<NodeId> hosts = links().hosts();
-  std::erase_if(hosts, [this](NodeId host) { return list_->former_founders.contains(host); });
+  std::erase_if(hosts, [this](NodeId host) {
+    return links().is_foreign(host) || list_->former_founders.contains(host);
+  });
   return hosts;
 }
 
@@ -124,8 +159,9 @@ bool Site::is_left_behind(GroupId group) const {
 }
 
 std::shared_ptr<runtime::Group> Site::running(GroupId group) const {
-  auto found = engine_.is_finished() || is_impostor_ || is_left_behind(group) ? nullptr
-                                                                              : engine_.find(group);
+  auto found = engine_.is_finished() || is_impostor() || is_left_behind(group)
+                   ? nullptr
+                   : engine_.find(group);
   return found != nullptr && found->replica().driver().takes_requests() ? found : nullptr;
 }
 

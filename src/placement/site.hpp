@@ -24,6 +24,13 @@ struct Setup {
 /// the manager of groups. Owner: the engine's strand, unless a method says otherwise.
 class Site {
  public:
+  /// What the cluster makes of this data directory. Only a member serves.
+  enum class Standing : std::uint8_t {
+    member,
+    replaced,  ///< The list has this host with another directory, until the coordinator mends that.
+    twin,      ///< Its replicas are those of a second founding. That lasts until the host stops.
+  };
+
   Site(runtime::GroupManager& host, Setup given);
 
   // --- what never changes
@@ -50,15 +57,18 @@ class Site {
   }
   [[nodiscard]] std::uint64_t ticks_in(std::chrono::nanoseconds time) const;
   [[nodiscard]] std::uint64_t draw_number() { return engine_.draw_number(); }
-  /// These two return whether that is news.
+  /// Returns whether that is news.
   bool begin_stop() { return !std::exchange(is_stopping_, true); }
-  bool mark_impostor() { return !std::exchange(is_impostor_, true); }
   [[nodiscard]] bool is_stopping() const { return is_stopping_; }
   /// Returns whether the other hosts have had their chance to tell this one of a recovery.
   [[nodiscard]] bool is_informed() const { return is_informed_; }
   [[nodiscard]] bool is_finished() const { return engine_.is_finished(); }
-  /// Returns whether the list has this host's ID with another data directory.
-  [[nodiscard]] bool is_impostor() const { return is_impostor_; }
+  [[nodiscard]] Standing standing() const { return standing_; }
+  [[nodiscard]] bool is_impostor() const { return standing_ != Standing::member; }
+  /// The cluster has this host with the directory `listed`, or with none if that is 0.
+  void judge(StoreId listed);
+  /// Returns the random ID of the cluster from which this host has first had a list, or 0.
+  [[nodiscard]] std::uint64_t origin() const { return links().origin(); }
 
   // --- threads; any thread may call these
 
@@ -76,7 +86,7 @@ class Site {
 
   [[nodiscard]] const HostList& list() const { return *list_; }
   [[nodiscard]] const HostListPtr& shared_list() const { return list_; }
-  /// Takes the list if it is newer, and connects to its hosts.
+  /// Takes the list if it is a newer one of this cluster, and connects to its hosts.
   void adopt(const Result<Bytes>& encoded);
   /// Adopts the list of this host's replica. `done` learns whether there was one.
   enum class Freshness : std::uint8_t { local, linearizable };
@@ -85,7 +95,7 @@ class Site {
   void ask_for_list(
       NodeId host, const std::function<void(bool)>& done = [](bool) {});
   void connect();
-  /// Returns the linked hosts, except former founders, which may run a second founding.
+  /// Returns the linked hosts, except foreign ones and former founders, which may become foreign.
   [[nodiscard]] std::vector<NodeId> peers() const;
   [[nodiscard]] runtime::HostRequests& requests() { return engine_.host_requests(); }
   [[nodiscard]] const hub::Links& links() const { return engine_.hub().links(); }
@@ -115,6 +125,10 @@ class Site {
 
  private:
   [[nodiscard]] Rules make_rules() const;
+  void ask_for_news();
+  void store_origin(std::uint64_t origin);
+  /// Returns whether it has replicas of the application, and nothing says whose they are.
+  [[nodiscard]] bool has_unclaimed_data() const;
 
   runtime::GroupManager& manager_;
   runtime::Engine& engine_;
@@ -123,7 +137,7 @@ class Site {
   const Rules rules_;
   std::uint64_t now_ = 0;
   bool is_stopping_ = false;
-  bool is_impostor_ = false;
+  Standing standing_ = Standing::member;
   bool is_informed_ = false;
   std::map<NodeId, bool> has_answered_;  // of the hosts that were asked since the start
   HostListPtr list_ = std::make_shared<const HostList>();

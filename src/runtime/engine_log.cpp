@@ -75,6 +75,13 @@ void Engine::observe(const hub::HostEvent& event) {
                             {{"group", std::to_string(event.group.value)},
                              {"expected", event.detail},
                              {"peer", to_string(event.peer)}});
+    case Kind::peer_foreign:
+      return log_sink_->log(LogLevel::error,
+                            "host_foreign",
+                            "another host belongs to a different cluster that was founded with the "
+                            "same options, so the two ignore each other; stop the hosts of the "
+                            "wrong cluster, and start them with empty data directories",
+                            {{"peer", to_string(event.peer)}});
     case Kind::peer_heard:
       return log_sink_->log(LogLevel::info,
                             "host_heard",

@@ -83,7 +83,7 @@ Result<std::unique_ptr<SnapshotSink>> Engine::accept_snapshot(const Envelope& en
 // --- unreplicated requests
 
 void Engine::on_group_request(GroupId group, NodeId from, std::uint64_t id, Bytes request) {
-  if (phase_ != Phase::running) return;
+  if (phase_ != Phase::running || hub_.links().is_foreign(from)) return;
   if (group == kHostListGroup) return host_requests_.on_request(from, id, request);
   const auto found = find(group);
   if (found != nullptr && found->phase() != Group::Phase::stopped)
@@ -93,7 +93,7 @@ void Engine::on_group_request(GroupId group, NodeId from, std::uint64_t id, Byte
 }
 
 void Engine::on_group_reply(GroupId group, NodeId from, std::uint64_t id, Result<Bytes> reply) {
-  if (phase_ != Phase::running) return;
+  if (phase_ != Phase::running || hub_.links().is_foreign(from)) return;
   if (group == kHostListGroup) {
     const bool is_older = !reply && reply.error() == Errc::peer_unreachable;
     return host_requests_.on_reply(from, id, is_older ? Errc::not_supported : std::move(reply));

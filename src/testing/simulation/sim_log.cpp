@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "hub/catalog.hpp"
 #include "storage/log_shape.hpp"
 
 namespace raftkit::testing {
@@ -212,7 +211,7 @@ Result<void> SimLog::erase(std::span<const ReplicaId> replicas) {
   auto outcome = shared().erase(replicas);
   if (!may_be_stored(outcome)) return outcome;
   for (const ReplicaId& replica : replicas) {
-    if (replica.member == hub::departure_of(0)) continue;
+    if (member_of(replica.group) != replica.member) continue;  // a departure, or the origin
     models_.at(replica.group).may_be_missing = true;
     if (!outcome) continue;
     note_erased(replica);

@@ -116,7 +116,7 @@ void SimOwner::tune(GroupId group, NodeOptions& options) {
 }
 
 void SimOwner::check_erasure(const ReplicaId& replica) const {
-  if (replica.member == hub::departure_of(0)) return;
+  if (host_.log().member_of(replica.group) != replica.member) return;
   const SimGroup& group =
       host_.is_impostor() ? world_.group(replica.group) : host_.group(replica.group);
   require(!group.membership().contains(replica.member),

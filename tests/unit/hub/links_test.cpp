@@ -132,6 +132,28 @@ TEST_CASE_METHOD(Linked, "A single Node gets no notices", "[hub][links]") {
   CHECK(ports.packets.empty());
 }
 
+TEST_CASE_METHOD(Linked, "Only a host with another origin is not heard", "[hub][links]") {
+  const std::uint64_t own = GENERATE(0U, 7U);
+  const std::uint64_t other = GENERATE(0U, 7U, 8U);
+  const bool differ = own == 7 && other == 8;
+  links.set_origin(own);
+  const auto beat = [this](std::uint64_t origin) {
+    const Bytes bytes = hub::encode({.notices = {}, .origin = origin});
+    return links.on_notices(kPeer, hub::decode_notices(bytes).value());
+  };
+
+  CHECK((beat(other) == Arrival::unknown_host) == differ);
+  CHECK(links.is_heard(kPeer) != differ);
+  CHECK(links.foreign_caller().has_value() == differ);
+  tick(30);
+  CHECK(sent(0).origin == own);
+  CHECK_FALSE(links.foreign_caller());
+  CHECK(links.is_foreign(kPeer) == differ);
+
+  CHECK(beat(own) == Arrival::after_gap);
+  CHECK_FALSE(links.is_foreign(kPeer));
+}
+
 TEST_CASE_METHOD(Linked, "A first beat, a gap and a new epoch cause doubt", "[hub][links]") {
   CHECK(links.on_notices(kPeer, {5, 0, {}}) == Arrival::after_gap);
   CHECK(links.on_notices(kPeer, {5, 1, {}}) == Arrival::in_order);

@@ -230,6 +230,31 @@ TEST_CASE(
   count_to(alone, 3);
 }
 
+TEST_CASE("A lone founder that has founded a twin harms no host, and stops serving") {
+  Cluster cluster(1);
+  cluster.add(0);
+  cluster.add(1);
+  count_to(cluster.add(2), 1);
+  for (const std::size_t each : {1U, 2U})
+    cluster.await_replicas(each, kGroups);
+  wait_until([&] { return must(cluster[0].replica(kHostListGroup).locate()).size() == 3; });
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster.stop(each);
+  HostLaunchOptions unmounted = cluster.placed(0);
+  unmounted.member.data_dir += "-empty";
+  Service& twin = cluster.start(0, unmounted);
+  for (int count = 1; count < 20; ++count)
+    count_to(twin, count);
+
+  cluster.add(1);
+  await_reason(twin, "has founded a second cluster");
+
+  CHECK(error_of(twin.query({})) == Errc::store_mismatch);
+  count_to(cluster.add(2), 2);
+  cluster.stop(0);
+  count_to(cluster.add(0), 3);
+}
+
 /// Recovers all groups and the list of hosts from the replicas of this host.
 void recover(Service& host) {
   for (const GroupId group : host.stored_groups())

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -23,6 +24,7 @@ using Numbers = std::vector<std::uint64_t>;
 
 constexpr std::uint64_t kSteadyTicks = 10;
 constexpr std::uint64_t kGraceTicks = 100;
+constexpr std::uint64_t kOrigin = 7;
 
 /// Hosts are numbered from 1, and so are groups. The first voter of a group leads it.
 struct Situation {
@@ -49,8 +51,11 @@ struct Case {
 };
 
 placement::HostList list_of(const Situation& given) {
-  placement::HostList list{
-      .version = {}, .is_paused = given.is_paused, .is_begun = true, .most_replicas = 4};
+  placement::HostList list{.version = {},
+                           .is_paused = given.is_paused,
+                           .is_begun = true,
+                           .most_replicas = 4,
+                           .origin = kOrigin};
   for (std::uint64_t host = 1; host <= given.hosts; ++host) {
     list.hosts[NodeId{host}] = {{.id = NodeId{host}},
                                 given.zones.empty() ? "" : given.zones.substr(host - 1, 1),
@@ -226,6 +231,35 @@ TEST_CASE("A cluster that had groups before its list founds none of them again",
   }
 
   CHECK(list.groups.at(GroupId{1}).founders.size() == (has_history ? 0 : 3));
+}
+
+TEST_CASE("A list draws an origin only when no host can have one", "[placement]") {
+  const Situation situation;
+  placement::HostList list = list_of(situation);
+  list.origin = 0;
+  placement::Survey::Round round = round_of(situation, list, 0);
+  bool draws = false;
+  std::optional<std::uint64_t> taken;
+  SECTION("all hosts are upgraded") {
+    draws = true;
+  }
+  SECTION("a host runs 0.6.0") {
+    round.reports.at(NodeId{2}).replicas = 0;
+  }
+  SECTION("a host is away, or dead") {
+    round.reports.erase(NodeId{2});
+    draws = list.hosts.at(NodeId{2}).is_dead = GENERATE(false, true);
+  }
+  SECTION("a host has one from before a rollback") {
+    taken = round.reports.at(NodeId{2}).origin = 9;
+  }
+  placement::Survey survey;
+  survey.take(list, round);
+
+  const placement::Plan plan = make_plan(list, survey, {});
+
+  CHECK(plan.needs_origin == draws);
+  CHECK(plan.change.origin == taken);
 }
 
 TEST_CASE("A host that returns after it was forgotten is retired if it was", "[placement]") {
