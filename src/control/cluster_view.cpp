@@ -194,7 +194,8 @@ Result<Member> ClusterView::find_host(const std::string& word) const {
   std::vector<Member> found;
   std::string all;
   for (const auto& [id, host] : hosts) {
-    all += (all.empty() ? "" : ", ") + name_of(id) + " (" + to_string(id) + ")";
+    all += (all.empty() ? "" : ", ") + name_of(id) + " (" + to_string(id) +
+           (host.state == State::down ? ", unreachable)" : ")");
     if (word == name_of(id) || word == to_string(id) ||
         std::ranges::count(host.member.peer_urls, word) > 0)
       found.push_back(host.member);

@@ -102,7 +102,8 @@ void Coordinator::log_news(const Plan& next) const {
     if (!is_dead) continue;
     log.log(LogLevel::warn,
             "host_dead",
-            "a host has been unreachable for replace_after, and now counts as dead",
+            "a host has been unreachable for replace_after, or a new host has its name or address, "
+            "so it now counts as dead",
             {{"host", planned_for_->name_of(host)}});
   }
   for (const std::string& reason : next.overview.waiting) {

@@ -59,35 +59,65 @@ void Planner::review_origin() {
 }
 
 void Planner::review_hosts() {
-  std::set<NodeId> used;
   for (const auto& [id, group] : list_.groups)
-    used.insert(group.hosts.begin(), group.hosts.end());
+    used_.insert(group.hosts.begin(), group.hosts.end());
   for (const auto& [id, group] : survey_.groups) {
     for (const SeenMember& member : group.led.members)
-      used.insert(member.host);
+      used_.insert(member.host);
   }
   for (const auto& [id, listed] : list_.hosts)
-    review_host(id, listed, used.contains(id));
+    review_host(id, listed);
 }
 
-void Planner::review_host(NodeId id, const ListedHost& listed, bool is_used) {
+void Planner::review_host(NodeId id, const ListedHost& listed) {
   const Survey::Host& seen = survey_.hosts.at(id);
-  const std::uint64_t silence = survey_.now - seen.heard_at;
   const bool is_active = !listed.is_retired && !listed.is_dead;
   const bool is_steady = survey_.now >= seen.missed_at + rules_.steady_ticks;
   if (is_active) active_.push_back(id);
   is_calm_ = is_calm_ && (is_steady || !is_active);
-  if (!seen.report) {
-    if (silence >= rules_.grace_ticks && !listed.is_dead) plan_.change.dead[id] = true;
-    if (listed.is_dead && !is_used) plan_.change.forgotten.push_back(id);
-    if (is_used && !listed.is_retired) missing_.push_back(id);
-    if (!is_active) return;
-    are_hosts_known_ = are_hosts_known_ && silence >= rules_.steady_ticks;
-    return say(id,
-               silence == 0 ? " does not report; if it runs, check that it has PlacementOptions"
-                            : " is unreachable, and is replaced when replace_after has passed");
-  }
-  review_report(id, listed, *seen.report);
+  seen.report ? review_report(id, listed, *seen.report) : review_absence(id, listed);
+}
+
+/// A host that has another directory leaves the list, and is then listed with the new one. Its old
+/// members are replaced like any that a host has lost.
+void Planner::review_absence(NodeId id, const ListedHost& listed) {
+  const Survey::Host& seen = survey_.hosts.at(id);
+  const std::uint64_t silence = survey_.now - seen.heard_at;
+  const bool is_succeeded = silence >= rules_.steady_ticks && has_namesake(listed);
+  const bool is_relisted = seen.replaced_at &&
+                           survey_.now >= *seen.replaced_at + rules_.steady_ticks &&
+                           !is_among_founders(id);
+  if ((silence >= rules_.grace_ticks || is_succeeded) && !listed.is_dead)
+    plan_.change.dead[id] = true;
+  if ((listed.is_dead && !used_.contains(id)) || is_relisted) plan_.change.forgotten.push_back(id);
+  if (used_.contains(id) && !listed.is_retired && !is_succeeded) missing_.push_back(id);
+  if (listed.is_retired || listed.is_dead) return;
+  are_hosts_known_ = are_hosts_known_ && silence >= rules_.steady_ticks;
+  if (seen.replaced_at) return say(id, " has another data directory, and gets new replicas");
+  say(id,
+      silence == 0 ? " does not report; if it runs, check that it has PlacementOptions"
+                   : " is unreachable, and is replaced when replace_after has passed");
+}
+
+/// Hosts that work side by side may share a name, so that counts only for a host without replicas.
+bool Planner::has_namesake(const ListedHost& absent) const {
+  const Member& old = absent.member;
+  const bool has_own_name = !old.name.empty() && old.name != "default";
+  return std::ranges::any_of(list_.hosts, [&](const auto& each) {
+    const Member& other = each.second.member;
+    const bool has_address = !old.peer_urls.empty() && other.peer_urls == old.peer_urls;
+    const bool has_name =
+        has_own_name && other.name == old.name && (absent.is_dead || !used_.contains(each.first));
+    return survey_.hosts.at(each.first).report && (has_address || has_name);
+  });
+}
+
+/// Founders 1 and 2 commit entries, and founder 2 loses its directory before founder 3 has run. If
+/// founder 2 were told to found the group again, it could elect an empty log with founder 3.
+bool Planner::is_among_founders(NodeId host) const {
+  return std::ranges::any_of(list_.groups, [host](const auto& each) {
+    return std::ranges::count(each.second.founders, host, &Member::id) > 0;
+  });
 }
 
 void Planner::review_report(NodeId id, const ListedHost& listed, const HostReport& report) {
@@ -159,7 +189,11 @@ void Planner::review_group(GroupId id, const Survey::Group& seen) {
     for (const SeenMember& member : seen.led.members) {
       if (member.is_voter) next.hosts.push_back(member.host);
     }
-    if (std::ranges::all_of(seen.led.members, &SeenMember::has_run)) next.founders.clear();
+    const auto needs_no_order = [this](const SeenMember& each) {
+      return each.has_run ||
+             (survey_.hosts.contains(each.host) && survey_.hosts.at(each.host).replaced_at);
+    };
+    if (std::ranges::all_of(seen.led.members, needs_no_order)) next.founders.clear();
     if (const auto& history = seen.led.history;
         history && !list_.history_of(id).supersedes(*history))
       next.history = history->era > 0 ? history : std::nullopt;

@@ -29,6 +29,15 @@ bool Planner::is_broken_for(const Group& group, NodeId host, std::uint64_t ticks
          (list_.hosts.at(host).is_dead && !survey_.hosts.at(host).report);
 }
 
+/// The host's report may be older than the leader's. A founder of the list listens before it runs.
+bool Planner::has_lost(const Group& group, NodeId host) const {
+  const auto member = std::ranges::find(group.seen->led.members, host, &SeenMember::host);
+  const auto listed = list_.groups.find(group.id);
+  return survey_.hosts.at(host).report && !group.seen->stored_on.contains(host) &&
+         listed != list_.groups.end() && listed->second.founders.empty() &&
+         is_broken_for(group, host, (member->has_run ? 1 : 3) * rules_.steady_ticks);
+}
+
 /// A host that still stores an old replica cannot start a new one.
 NodeId Planner::target_for(const Group& group, NodeId from, Hosts candidates) {
   std::erase_if(candidates, [&](NodeId host) {
@@ -77,7 +86,8 @@ void Planner::continue_move(Group& group) {
 void Planner::heal(Group& group) {
   if (group.is_busy) return;
   for (const NodeId host : group.voters) {
-    if (is_broken_for(group, host, list_.hosts.at(host).is_retired ? 0 : rules_.grace_ticks))
+    if (has_lost(group, host) ||
+        is_broken_for(group, host, list_.hosts.at(host).is_retired ? 0 : rules_.grace_ticks))
       return replace(group, host);
   }
   if (group.voters.size() < wanted(group.id)) return replace(group, {});
@@ -105,6 +115,11 @@ void Planner::replace(Group& group, NodeId from) {
   // A group that fails everywhere must not keep the others from healing.
   if (to == NodeId{0}) to = target_for(group, from, avoided_);
   if (to != NodeId{0}) return begin_move(group, from, to);
+  // A host cannot have two members of a group, so the lost one makes way for its successor.
+  if (from != NodeId{0} && has_lost(group, from)) {
+    wait(group.id, "a change is under way");
+    return order(group, Kind::remove, from);
+  }
   const auto has_old_replica = [&](NodeId host) {
     return group.seen->stored_on.contains(host) && std::ranges::count(group.voters, host) == 0;
   };

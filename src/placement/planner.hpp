@@ -30,7 +30,10 @@ class Planner {
   // plan.cpp: the hosts, and the founding of groups
   void review_origin();
   void review_hosts();
-  void review_host(NodeId id, const ListedHost& listed, bool is_used);
+  void review_host(NodeId id, const ListedHost& listed);
+  void review_absence(NodeId id, const ListedHost& listed);
+  [[nodiscard]] bool has_namesake(const ListedHost& absent) const;
+  [[nodiscard]] bool is_among_founders(NodeId host) const;
   void review_report(NodeId id, const ListedHost& listed, const HostReport& report);
   void say(NodeId host, const char* what) {
     plan_.overview.waiting.push_back("host " + list_.name_of(host) + what);
@@ -60,6 +63,8 @@ class Planner {
   [[nodiscard]] NodeId target_for(const Group& group, NodeId from, Hosts candidates);
   [[nodiscard]] std::size_t wanted(GroupId group) const;
   [[nodiscard]] bool is_broken_for(const Group& group, NodeId host, std::uint64_t ticks) const;
+  /// Returns whether the host runs, but no longer stores its member of the group.
+  [[nodiscard]] bool has_lost(const Group& group, NodeId host) const;
   [[nodiscard]] bool is_recent(std::uint64_t time) const {
     return survey_.now < time + rules_.grace_ticks;
   }
@@ -70,6 +75,7 @@ class Planner {
   const Rules& rules_;
   Plan plan_;
   Spread spread_{list_};
+  std::set<NodeId> used_;        // by any group
   Hosts active_;                 // neither retired nor dead
   Hosts targets_;                // those of them that may get a replica now
   Hosts avoided_;                // They would be targets, but a move to them has failed.

@@ -19,6 +19,9 @@ void Survey::take(const HostList& list, Round round) {
     const bool is_impostor = has_reported && listed.member.store != StoreId{0} &&
                              listed.member.store != report->second.self.member.store;
     if (!is_impostor && (has_reported || round.heard.contains(id))) host.heard_at = now;
+    const bool is_replaced =
+        is_impostor && list.origin != 0 && report->second.origin == list.origin;
+    host.replaced_at = is_replaced ? std::optional(host.replaced_at.value_or(now)) : std::nullopt;
     host.report.reset();
     if (has_reported && !is_impostor) {
       take_report(id, host.report.emplace(std::move(report->second)));

@@ -15,6 +15,8 @@ struct Survey {
     std::uint64_t heard_at = 0;        ///< also by the beats of a host that does not report
     std::uint64_t missed_at = 0;       ///< the last round without a report
     std::map<GroupId, std::uint64_t> failed_at = {};  ///< when a move to it was last called off
+    /// Since then it has answered from another data directory of this cluster.
+    std::optional<std::uint64_t> replaced_at = {};
   };
   struct Group {
     NodeId leader;

@@ -188,20 +188,62 @@ TEST_CASE("An existing cluster switches the placement on host by host, and keeps
   count_to(cluster[3], ++count);
 }
 
-TEST_CASE("A founding host on an empty directory founds nothing, and serves with its own again") {
-  Cluster cluster(3);
+/// Starts three founders, and gives each group one command.
+void found_three(Cluster& cluster) {
   for (std::size_t each = 0; each < 3; ++each)
     cluster.add(each);
   count_to(cluster[2], 1);
   wait_until([&] { return must(cluster[2].cluster_status()).waiting.empty(); });
+}
+
+/// Waits until the host has its own copy of each group, with `count` commands.
+void await_copies(const Service& host, int count) {
+  for (GroupId group; group.value < kGroups; ++group.value) {
+    wait_until([&] {
+      const auto status = host.replica(group).status();
+      return status && status->leader && status->membership->voters.size() == 3 &&
+             status->membership->is_voter(status->id) && !status->has_verdict;
+    });
+    wait_until([&] { return host.replica(group).query({}).has_value(); });
+    CHECK(must(host.replica(group).query({})).view() == std::to_string(count));
+  }
+}
+
+TEST_CASE("A founder without its directory gets new replicas, and so does that directory") {
+  Cluster cluster(3);
+  found_three(cluster);
   cluster.stop(2);
   HostLaunchOptions unmounted = cluster.placed(2);
   unmounted.member.data_dir += "-empty";
-  await_reason(cluster.start(2, unmounted), "another data directory");
-  CHECK(cluster[2].stored_groups().empty());
+  const bool joins = GENERATE(false, true);
+  if (joins) unmounted.member.initial_join = config::parse_url_list(cluster.places.url(0)).value();
+
+  Service& empty = cluster.start(2, unmounted);
   count_to(cluster[0], 2);
+
+  await_copies(empty, 2);
+  wait_until([&] { return must(cluster[0].cluster_status()).waiting.empty(); });
   cluster.stop(2);
-  count_to(cluster.add(2), 3);
+  count_to(cluster[0], 3);
+  await_copies(cluster.add(2), 3);
+}
+
+TEST_CASE("A host that returns to an older copy of its directory catches up") {
+  Cluster cluster(3);
+  found_three(cluster);
+  cluster.stop(2);
+  HostLaunchOptions older = cluster.placed(2);
+  older.member.data_dir += "-older";
+  std::filesystem::copy(cluster.placed(2).member.data_dir,
+                        older.member.data_dir,
+                        std::filesystem::copy_options::recursive);
+  count_to(cluster.add(2), 2);
+  cluster.stop(2);
+
+  await_copies(cluster.start(2, older), 2);
+
+  cluster.stop(0);
+  count_to(cluster[2], 3);
 }
 
 TEST_CASE(
@@ -264,10 +306,7 @@ void recover(Service& host) {
 
 TEST_CASE("Hosts that a recovery has left behind take their calls to the recovered groups") {
   Cluster cluster(3);
-  for (std::size_t each = 0; each < 3; ++each)
-    cluster.add(each);
-  count_to(cluster[0], 1);
-  wait_until([&] { return must(cluster[0].cluster_status()).waiting.empty(); });
+  found_three(cluster);
   cluster.stop(1);
   cluster.stop(2);
   // After two recoveries, one of an old replica must still begin the newest era.

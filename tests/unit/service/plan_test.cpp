@@ -37,6 +37,8 @@ struct Situation {
   std::uint64_t stale = 0;            ///< still stores a removed replica of group 1
   std::uint64_t avoided = 0;          ///< A move of group 2 to it has just been called off.
   std::uint64_t dissenter = 0;        ///< It has another number of replicas.
+  std::uint64_t emptied = 0;          ///< It reports, but stores no replica.
+  std::uint64_t namesake = 0;         ///< It has the name of host 3.
   Numbers list = {};                  ///< the voters of the list of hosts, if its leader reports
   std::string zones = {};             ///< a letter for each host
   std::uint64_t ticks = kGraceTicks;  ///< for which all this has lasted
@@ -61,6 +63,10 @@ placement::HostList list_of(const Situation& given) {
                                 given.zones.empty() ? "" : given.zones.substr(host - 1, 1),
                                 std::to_string(host),
                                 given.retired.contains(host)};
+  }
+  if (given.namesake != 0) {
+    for (const std::uint64_t host : {std::uint64_t{3}, given.namesake})
+      list.hosts.at(NodeId{host}).member.name = "third";
   }
   for (const Numbers& voters : given.voters) {
     placement::ListedGroup group{placement::Stage::placed};
@@ -88,9 +94,9 @@ placement::Survey::Round round_of(const Situation& given,
     placement::LedGroup& led = round.reports[group.hosts.front()].led[id];
     led.term = Term{1};
     const auto add = [&, group_id = id](NodeId host, NodeId replaces) {
-      const bool works = !given.silent.contains(host.value);
+      const bool works = !given.silent.contains(host.value) && host.value != given.emptied;
       led.members.push_back({host, replaces == NodeId{0}, false, works, !works, true, replaces});
-      round.reports[host].stored.push_back(group_id);
+      if (host.value != given.emptied) round.reports[host].stored.push_back(group_id);
     };
     for (const NodeId host : group.hosts)
       add(host, {});
@@ -102,14 +108,18 @@ placement::Survey::Round round_of(const Situation& given,
   return round;
 }
 
+placement::Rules rules() {
+  return {.first_groups = {}, .grace_ticks = kGraceTicks, .steady_ticks = kSteadyTicks};
+}
+
 placement::Plan plan_for(const Situation& given) {
-  const placement::HostList list = list_of(given);
+  placement::HostList list = list_of(given);
   placement::Survey survey;
   for (const std::uint64_t now : {std::uint64_t{0}, given.ticks})
     survey.take(list, round_of(given, list, now));
   if (given.avoided != 0) survey.hosts.at(NodeId{given.avoided}).failed_at[GroupId{2}] = survey.now;
-  return make_plan(
-      list, survey, {.first_groups = {}, .grace_ticks = kGraceTicks, .steady_ticks = kSteadyTicks});
+  if (given.namesake != 0) list.apply({.dead = make_plan(list, survey, rules()).change.dead});
+  return make_plan(list, survey, rules());
 }
 
 /// "KIND GROUP FROM>TO;" for each order.
@@ -155,6 +165,20 @@ TEST_CASE("The placement orders what each situation needs", "[placement]") {
       {"two groups to heal, with one move at a time",
        {.voters = {{1, 2, 3}, {2, 1, 3}}, .silent = {3}},
        "move 1 3>4;"},
+      {"a replica that its host has lost", {.emptied = 3, .ticks = kSteadyTicks}, "move 1 3>4;"},
+      {"a lost replica without a spare host",
+       {.hosts = 3, .emptied = 3, .ticks = kSteadyTicks},
+       "remove 1 3>0;"},
+      {"a replica that a report has just missed", {.emptied = 3, .ticks = kSteadyTicks - 1}, ""},
+      {"a new host with the name of an absent one",
+       {.silent = {3}, .namesake = 4, .ticks = kSteadyTicks},
+       "move 1 3>4;"},
+      {"a namesake of a host that has just left",
+       {.silent = {3}, .namesake = 4, .ticks = kSteadyTicks - 1},
+       ""},
+      {"two hosts that have always shared a name",
+       {.silent = {3}, .namesake = 2, .ticks = kSteadyTicks},
+       ""},
       {"a retired host", {.retired = {2}, .ticks = 1}, "move 1 2>4;"},
       {"too few voters", {.hosts = 3, .voters = {{1, 2}}}, "move 1 0>3;"},
       {"a retired voter too many", {.voters = {{1, 2, 3, 4}}, .retired = {4}}, "remove 1 4>0;"},
@@ -218,7 +242,7 @@ TEST_CASE("The placement evens out replicas, and separates those of one zone", "
 TEST_CASE("A cluster that had groups before its list founds none of them again", "[placement]") {
   const Situation situation{.voters = {}};
   const bool has_history = GENERATE(false, true);
-  const placement::Rules rules{.first_groups = {{GroupId{1}, {}}}};
+  const placement::Rules first{.first_groups = {{GroupId{1}, {}}}};
   placement::HostList list = list_of(situation);
   list.is_begun = false;
   placement::Survey survey;
@@ -227,10 +251,44 @@ TEST_CASE("A cluster that had groups before its list founds none of them again",
     placement::Survey::Round round = round_of(situation, list, now);
     round.reports.at(NodeId{2}).has_history = has_history;
     survey.take(list, round);
-    list.apply(make_plan(list, survey, rules).change);
+    list.apply(make_plan(list, survey, first).change);
   }
 
   CHECK(list.groups.at(GroupId{1}).founders.size() == (has_history ? 0 : 3));
+}
+
+TEST_CASE("A host with another directory of this cluster is listed anew", "[placement]") {
+  const Situation situation{.emptied = 3};
+  placement::HostList list = list_of(situation);
+  list.hosts.at(NodeId{3}).member.store = StoreId{1};
+  std::uint64_t origin = kOrigin;
+  std::uint64_t ticks = kSteadyTicks;
+  bool is_forgotten = false;
+  SECTION("as a rule") {
+    is_forgotten = true;
+  }
+  SECTION("but not at once") {
+    --ticks;
+  }
+  SECTION("and not if its data may be another cluster's") {
+    origin = 0;
+    list.origin = GENERATE(std::uint64_t{0}, kOrigin);
+  }
+  SECTION("or while it could be told to found a group again") {
+    list.groups.at(GroupId{1}).founders = {{.id = NodeId{3}}};
+  }
+  placement::Survey survey;
+  for (const std::uint64_t now : {std::uint64_t{0}, ticks}) {
+    placement::Survey::Round round = round_of(situation, list, now);
+    round.reports.at(NodeId{3}).self.member.store = StoreId{2};
+    round.reports.at(NodeId{3}).origin = origin;
+    survey.take(list, round);
+  }
+
+  const placement::Plan plan = make_plan(list, survey, rules());
+
+  CHECK(plan.change.forgotten.size() == (is_forgotten ? 1 : 0));
+  CHECK(text_of(plan).empty());
 }
 
 TEST_CASE("A list draws an origin only when no host can have one", "[placement]") {
