@@ -160,7 +160,8 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
               given.founders.empty() ? identity_->founders : given.founders,
               {},
               *std::move(seeds),
-              host_options_.balance_leaders && !host_options_.rank};
+              host_options_.balance_leaders && !host_options_.rank,
+              assembly::setting_aside(disk_, options_.member)};
     if (setup_.balances_leaders) host_options_.balance_leaders = false;
     if (!options_.transport) setup_.contacts = assembly::hosts_to_join(options_.member, peers());
     if (!is_new_ || !setup_.contacts.empty() || !setup_.founding_hosts.empty())

@@ -2,7 +2,9 @@
 
 #include "assembly/data_directory.hpp"
 #include "assembly/first_start.hpp"
+#include "base/no_throw.hpp"
 #include "base/records.hpp"
+#include "driver/recovery.hpp"
 #include "placement/cluster_backup.hpp"
 
 namespace raftkit {
@@ -74,7 +76,69 @@ Result<placement::Manifest> verified_manifest(storage::Disk& disk,
   return manifest;
 }
 
+/// The old group may have acknowledged these commands, although this replica never learned that.
+Result<void> save_commands(storage::Disk& disk,
+                           const std::string& path,
+                           LogStorage& log,
+                           const LogRange& range) {
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string text;
+  auto read = driver::for_each_entry(log, range.group, range.first, range.last, [&](Entry entry) {
+    if (entry.type != EntryType::normal || entry.payload.empty()) return Result<void>();
+    text += to_string(entry.id.index) + " " + to_string(entry.id.term) + " ";
+    for (const std::byte each : entry.payload.span())
+      text += {digits[std::to_integer<std::size_t>(each) / 16],
+               digits[std::to_integer<std::size_t>(each) % 16]};
+    text += '\n';
+    return Result<void>();
+  });
+  if (!read || text.empty()) return read;
+  return storage::write_file_atomically(disk, path, std::as_bytes(std::span(text)));
+}
+
+void save_state(storage::Disk& disk,
+                const std::string& stem,
+                runtime::Group& group,
+                detail::Completion<Result<std::string>> done) {
+  const driver::Driver& own = group.replica().driver();
+  if (own.is_witness() || own.applied_index() <= driver::kBootstrap.index) return done(stem + ".*");
+  if (!own.takes_requests()) return done(Errc::stopped);
+  group.borrow()->async_backup(
+      stem + ".backup",
+      {&disk},
+      [stem, done = std::move(done)](const Result<BackupInfo>& written) mutable {
+        written ? done(stem + ".*") : done(written.error());
+      });
+}
+
 }  // namespace
+
+/// The commands come first. The state may advance meanwhile, but leaves no gap before them.
+placement::SetAside setting_aside(storage::Disk& disk, const config::MemberOptions& member) {
+  return [&disk, parent = member.data_dir + "/member"](
+             runtime::Group& group, detail::Completion<Result<std::string>> given) {
+    const driver::Driver& own = group.replica().driver();
+    const LogRange range{group.id(), own.applied_index() + 1, own.status().last};
+    const std::string directory = parent + "/set-aside";
+    const std::string stem = directory + "/group-" + std::to_string(group.id().value) + "-" +
+                             to_string(group.replica().member());
+    const auto done = std::make_shared<decltype(given)>(std::move(given));
+    runtime::Engine& engine = group.engine();
+    engine.after_writes([=, &disk, &engine, weak = group.weak_from_this()] {
+      const auto saved = base::no_throw(Errc::io_error, [&] {
+        auto made = disk.create_directories(directory);
+        if (made) made = disk.sync_directory(parent);
+        return made ? save_commands(disk, stem + ".commands", engine.log(), range) : made;
+      });
+      engine.in_strand({nullptr, [=, &disk, &engine] {
+                          const auto alive = engine.is_finished() ? nullptr : weak.lock();
+                          if (!saved) return (*done)(saved.error());
+                          if (alive == nullptr) return (*done)(Errc::stopped);
+                          save_state(disk, stem, *alive, std::move(*done));
+                        }});
+    });
+  };
+}
 
 Result<void> take_cluster_backup(storage::Disk& disk, HostLaunchOptions& options) {
   config::MemberOptions& member = options.member;

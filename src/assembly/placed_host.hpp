@@ -27,4 +27,9 @@ namespace raftkit::assembly {
                                              bool is_first_start,
                                              std::vector<PeerAddress>& contacts);
 
+/// Returns the function that saves replicas in DATA-DIR/member/set-aside. `disk` must outlive the
+/// host.
+[[nodiscard]] placement::SetAside setting_aside(storage::Disk& disk,
+                                                const config::MemberOptions& member);
+
 }  // namespace raftkit::assembly

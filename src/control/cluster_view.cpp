@@ -50,6 +50,11 @@ class Diagnosis {
     }
     for (const auto& [host, replica] : group.replicas) {
       if (!replica.problem.empty()) note(id, host, replica.problem);
+      if (group.is_rival(host))
+        note(id,
+             host,
+             "the replica leads another history of the group, and both take writes. Run "
+             "`raftkit-ctl erase` on the hosts of the wrong one");
     }
   }
 
@@ -138,6 +143,16 @@ std::uint64_t GroupView::lag_of(const MemberReport& member) const {
   const ReplicaReport* own = report_of(member);
   return newest.commit.value -
          std::min(newest.commit, own == nullptr ? member.match : own->applied).value;
+}
+
+/// A leader that has missed its own removal still lists members of the present group.
+bool GroupView::is_rival(NodeId host) const {
+  const ReplicaReport& own = replicas.at(host);
+  const auto is_shared = [this](const MemberReport& each) {
+    return std::ranges::count(newest.members, each.host, &MemberReport::host) > 0;
+  };
+  return leader != NodeId{0} && own.leader == own.id && !own.members.empty() &&
+         std::ranges::none_of(own.members, is_shared);
 }
 
 bool GroupView::has_quorum() const {

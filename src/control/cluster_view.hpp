@@ -39,6 +39,8 @@ struct GroupView {
   [[nodiscard]] std::uint64_t lag_of(const MemberReport& member) const;
   /// Returns whether a majority of the voters runs and has reported.
   [[nodiscard]] bool has_quorum() const;
+  /// Returns whether that host's replica leads beside the leader, with other members.
+  [[nodiscard]] bool is_rival(NodeId host) const;
 };
 
 /// Owner: one thread at a time.

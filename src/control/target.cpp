@@ -102,9 +102,8 @@ HostReport Target::make_report() const {
       replica.is_left_behind = true;
       replica.leader = {};
       replica.problem =
-          "a recovery has left the replica behind, so it serves no call. If you want its writes, "
-          "run `raftkit-ctl backup FILE --group ID` there. Then run `raftkit-ctl erase --group ID` "
-          "there";
+          "a recovery has left the replica behind, so it serves no call. Its host sets it aside "
+          "while the group runs elsewhere. If that fails, the host's log has the reason";
     }
     report.has_failed = status.failure.has_value();
     for (const Member& each : status.membership->members) {

@@ -35,15 +35,12 @@ enum class Stage : std::uint8_t {
   placed = 2,
 };
 
-/// Tells the replicas of a recovered group from those that the recovery has left behind.
+/// Tells the replicas of a recovered or restored group from those that it has left behind.
 struct History {
   std::uint64_t founding_digest = 0;
   std::uint64_t era = 0;
 
-  /// Eras say nothing about groups that were founded separately, such as a restored one.
-  [[nodiscard]] bool supersedes(const History& other) const {
-    return founding_digest == other.founding_digest && era > other.era;
-  }
+  [[nodiscard]] bool supersedes(const History& other) const { return era > other.era; }
 
   static auto fields(auto& self) { return std::tie(self.founding_digest, self.era); }
   friend bool operator==(const History&, const History&) = default;
@@ -54,7 +51,7 @@ struct ListedGroup {
   bool is_from_backup = false;
   std::vector<NodeId> hosts = {};       ///< of its voters, as last seen
   std::vector<Member> founders = {};    ///< until each has run or was replaced
-  std::optional<History> history = {};  ///< since it was recovered
+  std::optional<History> history = {};  ///< since it was recovered or restored
 
   static auto fields(auto& self) {
     return std::tie(self.stage, self.is_from_backup, self.hosts, self.founders, self.history);

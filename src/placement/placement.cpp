@@ -98,6 +98,17 @@ void Placement::start_list() {
   site_.order(kHostListGroup, {ReplicaOptions{.founders = founders, .level = kHostListLevel}});
 }
 
+/// The list may have learned of the restore from the other founders already.
+std::uint64_t Placement::era_of_restored(GroupId group, std::uint64_t founding_digest) const {
+  const HostList& list = site_.list();
+  const auto listed = list.groups.find(group);
+  if (listed == list.groups.end() || listed->second.stage == Stage::wanted ||
+      (listed->second.is_from_backup && !listed->second.founders.empty()))
+    return 0;
+  const History known = list.history_of(group);
+  return known.era + (known.founding_digest == founding_digest ? 0 : 1);
+}
+
 // --- keeping in touch
 
 void Placement::tick() {
@@ -112,24 +123,13 @@ void Placement::tick() {
     coordinator_ = std::make_shared<Coordinator>(site_, term);
   }
   if (coordinator_ != nullptr) coordinator_->tick();
-  if (site_.is_stopping() || site_.now() % (site_.timeout_ticks() / 2) != 0) return;
+  if (site_.is_stopping()) return;
+  sweeper_.tick();
+  if (site_.now() % (site_.timeout_ticks() / 2) != 0) return;
   maybe_found_list();
   if (site_.is_impostor()) publish({});
   if (!polled_at_ || site_.now() > *polled_at_ + 5 * site_.timeout_ticks()) seek_list();
   if (site_.list().is_begun && !is_enlisting_ && !site_.is_impostor()) enlist();
-  maybe_erase_old_list();
-}
-
-/// It holds none of the application's data, and stands in the way of a new replica. It stays while
-/// the new list has only one copy.
-void Placement::maybe_erase_old_list() {
-  if (!site_.is_left_behind(kHostListGroup) ||
-      site_.list().groups.at(kHostListGroup).hosts.size() < 2)
-    return;
-  site_.log().log(LogLevel::info,
-                  "old_list_erased",
-                  "erasing a replica of the list of hosts that a recovery has left behind");
-  site_.order(kHostListGroup, {.only_if_stored = site_.catalog().member_of(kHostListGroup)});
 }
 
 Result<Bytes> Placement::on_poll(const Bytes& request) {
@@ -145,6 +145,7 @@ Result<Bytes> Placement::on_poll(const Bytes& request) {
   for (const Order& order : poll->orders) {
     if (!site_.is_impostor()) agent_.carry_out(order);
   }
+  if (!site_.is_impostor()) sweeper_.on_poll(poll->overview);
   publish(poll->overview);
   return base::encode_record(agent_.make_report());
 }

@@ -7,6 +7,7 @@
 #include "placement/coordinator.hpp"
 #include "placement/router.hpp"
 #include "placement/state_streams.hpp"
+#include "placement/sweeper.hpp"
 
 namespace raftkit::placement {
 
@@ -52,6 +53,8 @@ class Placement final : public runtime::HostLayer {
   [[nodiscard]] std::uint64_t era_of(GroupId group) const override {
     return site_.list().history_of(group).era;
   }
+  [[nodiscard]] std::uint64_t era_of_restored(GroupId group,
+                                              std::uint64_t founding_digest) const override;
 
   void start();
   [[nodiscard]] bool is_list_elsewhere() const;
@@ -60,7 +63,6 @@ class Placement final : public runtime::HostLayer {
   [[nodiscard]] Result<Bytes> on_poll(const Bytes& request);
   void seek_list();
   void enlist();
-  void maybe_erase_old_list();
   void publish(const Overview& overview);
 
   Site site_;
@@ -68,6 +70,7 @@ class Placement final : public runtime::HostLayer {
   LocalCalls local_{site_};
   Router router_{site_, local_};
   StateStreams streams_{site_, local_};
+  Sweeper sweeper_{site_};
   std::shared_ptr<Coordinator> coordinator_;
   std::optional<std::uint64_t> polled_at_;
   std::uint64_t stop_deadline_ = 0;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "raftkit/config_member.hpp"
 #include "raftkit/host_types.hpp"
 
 #include "placement/planner.hpp"
@@ -102,7 +103,7 @@ void Planner::review_absence(NodeId id, const ListedHost& listed) {
 /// Hosts that work side by side may share a name, so that counts only for a host without replicas.
 bool Planner::has_namesake(const ListedHost& absent) const {
   const Member& old = absent.member;
-  const bool has_own_name = !old.name.empty() && old.name != "default";
+  const bool has_own_name = !old.name.empty() && old.name != config::kDefaultName;
   return std::ranges::any_of(list_.hosts, [&](const auto& each) {
     const Member& other = each.second.member;
     const bool has_address = !old.peer_urls.empty() && other.peer_urls == old.peer_urls;

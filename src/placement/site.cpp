@@ -153,15 +153,17 @@ void Site::never_found(GroupId group) {
 
 bool Site::is_left_behind(GroupId group) const {
   const History listed = list_->history_of(group);
-  const auto found = listed.era == 0 || engine_.is_finished() ? nullptr : engine_.find(group);
+  const auto found = listed.era == 0 ? nullptr : find(group);
   return found != nullptr && found->replica().driver().has_been_member() &&
          listed.supersedes(history_of(found->replica().driver()));
 }
 
 std::shared_ptr<runtime::Group> Site::running(GroupId group) const {
-  auto found = engine_.is_finished() || is_impostor() || is_left_behind(group)
-                   ? nullptr
-                   : engine_.find(group);
+  return is_impostor() || is_left_behind(group) ? nullptr : find(group);
+}
+
+std::shared_ptr<runtime::Group> Site::find(GroupId group) const {
+  auto found = engine_.is_finished() ? nullptr : engine_.find(group);
   return found != nullptr && found->replica().driver().takes_requests() ? found : nullptr;
 }
 

@@ -10,12 +10,17 @@
 
 namespace raftkit::placement {
 
+/// Saves the state of a running replica, and its entries that are not applied. It completes with
+/// the place of the files once they are durable. It is called on the strand.
+using SetAside = std::function<void(runtime::Group&, detail::Completion<Result<std::string>>)>;
+
 struct Setup {
   PlacementOptions options;
   std::vector<Member> founding_hosts;
   std::vector<PeerAddress> contacts = {};      ///< the hosts through which this one joins
   std::map<GroupId, SeedFactory> backup = {};  ///< that the cluster starts from
   bool balances_leaders = true;
+  SetAside set_aside = {};
 };
 
 [[nodiscard]] History history_of(const driver::Driver& replica);
@@ -107,6 +112,10 @@ class Site {
   [[nodiscard]] bool is_left_behind(GroupId group) const;
   /// Returns the group's replica if it runs here and is not left behind, and otherwise null.
   [[nodiscard]] std::shared_ptr<runtime::Group> running(GroupId group) const;
+  /// Returns it whatever the list says.
+  [[nodiscard]] std::shared_ptr<runtime::Group> find(GroupId group) const;
+  /// Keeps these replicas, and no others, from the application's own calls.
+  void hide(const std::set<GroupId>& groups) { manager_.hide(groups); }
   /// The host keeps the replica's state machine for as long as the result exists.
   [[nodiscard]] std::shared_ptr<Node> borrow(GroupId group) const { return manager_.find(group); }
   [[nodiscard]] const hub::Catalog& catalog() const { return engine_.hub().catalog(); }

@@ -36,6 +36,9 @@ class HostLayer : public base::Interface {
   virtual void close() = 0;
   /// Returns the highest era that the group is known to have had. A recovery must exceed it.
   [[nodiscard]] virtual std::uint64_t era_of(GroupId group) const = 0;
+  /// Returns the era in which a founder with a seed or a generation begins.
+  [[nodiscard]] virtual std::uint64_t era_of_restored(GroupId group,
+                                                      std::uint64_t founding_digest) const = 0;
 };
 
 /// Owner: the engine's strand, unless a method says otherwise.
@@ -68,8 +71,10 @@ class GroupManager final : private EngineListener,
   void order(GroupId group, ReplicaOwner::Order order);
   [[nodiscard]] bool owns_replicas() const { return owner_.has_value(); }
   [[nodiscard]] std::shared_ptr<Node> find(GroupId group) const {
-    return owner_ ? owner_->find(group) : nullptr;
+    return owner_ ? owner_->lend(group) : nullptr;
   }
+  /// Makes find() return null for these groups. Requires owns_replicas().
+  void hide(const std::set<GroupId>& groups) { owner_->hide(groups); }
   [[nodiscard]] std::vector<NodeStatus> replicas() const;
   void stop(detail::Completion<error_code> done);
   void hold_level(std::optional<std::uint32_t> level);

@@ -8,6 +8,7 @@
 #include "base/level.hpp"
 #include "base/no_throw.hpp"
 #include "core/membership_changer.hpp"
+#include "driver/peers/era.hpp"
 #include "driver/recovery.hpp"
 #include "hub/catalog.hpp"
 #include "runtime/group_manager.hpp"
@@ -232,7 +233,15 @@ void GroupManager::then(Start& start, Result<void> outcome, Step next) {
 }
 
 void GroupManager::create_log(Start& start) {
-  engine_->hub().create_log({start.options.node.self.id, std::move(start.first).value()},
+  PersistBatch first = std::move(start.first).value();
+  const GroupOptions& options = start.options;
+  // The era tells a restored group from the replicas that it leaves behind.
+  if (layer_ != nullptr && !options.node.join && (options.seed || options.generation != 0)) {
+    const std::uint64_t digest = first.snapshot.value().membership->founding_digest;
+    Term& term = first.hard_state.value().term;
+    term = std::max(term, Term{layer_->era_of_restored(start.group, digest) << driver::kEraShift});
+  }
+  engine_->hub().create_log({options.node.self.id, std::move(first)},
                             [this, &start](const Result<void>& outcome) {
                               note_stored(start.group);
                               if (outcome || outcome.error() == Errc::storage_failed)

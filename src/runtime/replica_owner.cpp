@@ -30,6 +30,17 @@ std::shared_ptr<Node> ReplicaOwner::find(GroupId group) const {
   return found == running_.end() ? nullptr : found->second;
 }
 
+std::shared_ptr<Node> ReplicaOwner::lend(GroupId group) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = running_.find(group);
+  return found == running_.end() || hidden_.contains(group) ? nullptr : found->second;
+}
+
+void ReplicaOwner::hide(const std::set<GroupId>& groups) {
+  const std::lock_guard lock(mutex_);
+  hidden_ = groups;
+}
+
 Errc ReplicaOwner::failure_of(const ReplicaId& replica) const {
   const auto found = not_created_.find(replica.group);
   const bool is_its = found != not_created_.end() && found->second.first == replica.member;

@@ -10,6 +10,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 
 #include "raftkit/host.hpp"
 
@@ -53,8 +54,10 @@ class ReplicaOwner {
 
   /// Returns whether a worker may be in the application's code.
   [[nodiscard]] bool is_working() const { return jobs_ > 0; }
-  /// Any thread.
-  [[nodiscard]] std::shared_ptr<Node> find(GroupId group) const;
+  /// Returns a running replica, unless it is hidden. Any thread.
+  [[nodiscard]] std::shared_ptr<Node> lend(GroupId group) const;
+  /// Replaces the set of hidden replicas. Any thread.
+  void hide(const std::set<GroupId>& groups);
 
  private:
   struct Replica {
@@ -89,6 +92,7 @@ class ReplicaOwner {
     Result<void> outcome = {};
   };
 
+  [[nodiscard]] std::shared_ptr<Node> find(GroupId group) const;
   void advance(GroupId group);
   /// Returns the outcome of an order that needs no work.
   [[nodiscard]] std::optional<Result<void>> settle(GroupId group, const Order& order) const;
@@ -123,8 +127,9 @@ class ReplicaOwner {
   std::size_t jobs_ = 0;
   std::atomic<bool> is_stopping_ = false;  // Workers read it.
 
-  mutable std::mutex mutex_;  // guards running_: written by the strand, read by any thread
+  mutable std::mutex mutex_;  // guards what follows: written by the strand, read by any thread
   std::map<GroupId, std::shared_ptr<Node>> running_;
+  std::set<GroupId> hidden_;
 };
 
 }  // namespace raftkit::runtime

@@ -32,6 +32,9 @@ placement::Setup SimPlacement::setup_of(const SimHost& host) const {
   placement::Setup setup{settings.placement, {}};
   (settings.are_zones_machines ? setup.options.machine : setup.options.zone) =
       "zone " + std::to_string(host.zone);
+  setup.set_aside = [](runtime::Group&, detail::Completion<Result<std::string>>) {
+    fail("placement: a replica is set aside without a recovery");
+  };
   for (const auto& [id, other] : world_.hosts) {
     if (host.id().value > settings.founders) {
       setup.contacts.push_back({id, {SimTransport::url_of(id)}});

@@ -304,7 +304,39 @@ void recover(Service& host) {
   must(host.start_replica(kHostListGroup, {.force_new_group = true}));
 }
 
-TEST_CASE("Hosts that a recovery has left behind take their calls to the recovered groups") {
+std::filesystem::path aside_of(const Cluster& cluster, std::size_t number) {
+  return cluster.placed(number).member.data_dir + "/member/set-aside";
+}
+
+TEST_CASE("Hosts that a recovery has left behind set their replicas aside, and get new ones") {
+  Cluster cluster(3);
+  found_three(cluster);
+  cluster.stop(0);
+  count_to(cluster[1], 2);
+  count_to(cluster[2], 3);
+  cluster.stop(1);
+  cluster.stop(2);
+  recover(cluster.add(0));
+  count_to(cluster[0], 2);
+  wait_until([&] { return must(cluster[0].locate()).size() == 1; });
+
+  cluster.add(1);
+  await_copies(cluster.add(2), 2);
+
+  wait_until([&] { return must(cluster[2].replica(kHostListGroup).locate()).size() == 3; });
+  std::vector<std::string> backups;
+  for (const auto& each : std::filesystem::directory_iterator(aside_of(cluster, 2))) {
+    if (each.path().extension() == ".backup") backups.push_back(each.path());
+  }
+  REQUIRE(backups.size() == kGroups);
+  Services lost(1);
+  lost.machine = cluster.machine;
+  LaunchOptions options = lost.member(0);
+  options.member.initial_backup = backups.front();
+  CHECK(std::stoi(ask(lost.start(0, options), "a")) >= 3);
+}
+
+TEST_CASE("A replica that cannot be set aside stays, serves nobody, and can be recovered") {
   Cluster cluster(3);
   found_three(cluster);
   cluster.stop(1);
@@ -314,18 +346,45 @@ TEST_CASE("Hosts that a recovery has left behind take their calls to the recover
   recover(cluster[0]);
   count_to(cluster[0], 2);
   wait_until([&] { return must(cluster[0].locate()).size() == 1; });
+  for (const std::size_t each : {1U, 2U})
+    std::ofstream(aside_of(cluster, each)) << "a file in the directory's place";
 
   cluster.add(1);
   count_to(cluster.add(2), 3);
   count_to(cluster[1], 4);
-  count_to(cluster[0], 5);
+  wait_until([&] { return must(cluster[2].replica(kHostListGroup).locate()).size() == 3; });
 
+  CHECK(cluster[1].stored_groups().size() == kGroups);
+  CHECK(cluster[1].node() == nullptr);
   cluster.stop(0);
-  recover(cluster[1]);
+  for (const GroupId group : cluster[1].stored_groups())
+    must(cluster[1].start_replica(group, {.force_new_group = true}));
   count_to(cluster[1], 2);
   wait_until([&] { return must(cluster[2].locate()).at(0).id == cluster[1].self().id; });
   count_to(cluster[2], 3);
   count_to(cluster.add(0), 4);
+}
+
+TEST_CASE("A group that is restored leaves its old replicas behind") {
+  const TemporaryDirectory root;
+  Cluster cluster(3);
+  found_three(cluster);
+  must(cluster[0].backup(root / "backup"));
+  count_to(cluster[0], 2);
+  cluster.stop(1);
+  cluster.stop(2);
+  must(cluster[0].erase_replica({}));
+  const Member self{.id = cluster[0].self().id, .peer_urls = cluster[0].self().peer_urls};
+  must(cluster[0].start_replica({}, {{self}, seed_from_backup(root / "backup"), 1}));
+  const std::string restored = ask(cluster[0], "a");
+
+  cluster.add(1);
+  cluster.add(2);
+
+  wait_until([&] { return std::filesystem::exists(aside_of(cluster, 2)); });
+  wait_until([&] { return must(cluster[2].cluster_status()).waiting.empty(); });
+  CHECK(must(cluster[2].query({})).view() == restored);
+  CHECK(must(cluster[2].replica(GroupId{1}).query({})).view() == "2");
 }
 
 /// Writes a backup twice, so that each group has two commands, and returns the groups' files.

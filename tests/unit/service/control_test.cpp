@@ -92,6 +92,27 @@ TEST_CASE("Only the sound survivor with the newest log may recover a group witho
   CHECK(obstacle_to_recovery(3, {left_behind, left_behind}).empty());
 }
 
+TEST_CASE("Two leaders of one group are a problem, unless one is only late") {
+  const bool shares_member = GENERATE(false, true);
+  control::ClusterView::Reports reports;
+  for (const NodeId host : {NodeId{1}, NodeId{2}}) {
+    control::HostReport report;
+    report.replicas[{}] = {.id = host,
+                           .problem = {},
+                           .leader = host,
+                           .term = Term{host.value},
+                           .members = {{host, host, true}}};
+    if (shares_member && host == NodeId{1})
+      report.replicas[{}].members.push_back({NodeId{2}, NodeId{2}, true});
+    reports.emplace(host, std::move(report));
+  }
+  control::ClusterView view{NodeId{1}, true};
+
+  view.take(std::move(reports));
+
+  CHECK(view.problems.empty() == shares_member);
+}
+
 TEST_CASE("The tool restores, restarts and moves a group on hosts without placement") {
   const TemporaryDirectory root;
   Services services(1);

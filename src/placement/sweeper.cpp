@@ -1,0 +1,94 @@
+#include "placement/sweeper.hpp"
+
+#include <algorithm>
+
+#include "driver/recovery.hpp"
+
+namespace raftkit::placement {
+
+void Sweeper::on_poll(const Overview& overview) {
+  polled_at_ = site_.now();
+  reporting_.clear();
+  for (const auto& [host, leaders] : overview.leaders)
+    reporting_.insert(host);
+}
+
+/// A replica may also be created after the list has come, so this is repeated now and then.
+void Sweeper::review() {
+  reviewed_ = site_.shared_list();
+  suspects_.clear();
+  for (const GroupId group : site_.catalog().groups()) {
+    if (site_.is_impostor() || reviewed_->history_of(group).era > 0) suspects_.insert(group);
+  }
+  std::erase_if(resting_until_, [this](const auto& each) { return each.second <= site_.now(); });
+
+  // It has founded the list while the others were down, and they refuse that replica.
+  const auto list = site_.find(kHostListGroup);
+  if (list != nullptr && site_.standing() == Site::Standing::replaced &&
+      list->replica().driver().status().commit <= driver::kBootstrap.index)
+    erase(kHostListGroup, list->replica().member(), "the cluster has a list of hosts already");
+}
+
+void Sweeper::tick() {
+  constexpr std::size_t most_at_once = 4;  // Each takes a thread.
+  if (reviewed_ != site_.shared_list() || site_.now() % site_.timeout_ticks() == 0) review();
+  std::set<GroupId> hidden;
+  for (const GroupId id : suspects_) {
+    const bool is_left_behind = site_.is_left_behind(id);
+    if (is_left_behind || site_.is_impostor()) hidden.insert(id);
+    if (is_left_behind && saving_.size() < most_at_once && !saving_.contains(id) &&
+        !resting_until_.contains(id) && has_successor(id))
+      set_aside(*site_.find(id));
+  }
+  if (hidden != hidden_) site_.hide(hidden_ = std::move(hidden));
+}
+
+/// While the new history is down, the old replica may be needed for another recovery.
+bool Sweeper::has_successor(GroupId group) const {
+  const std::vector<NodeId>& hosts = site_.list().groups.at(group).hosts;
+  return site_.now() < polled_at_ + 3 * site_.timeout_ticks() &&
+         std::ranges::any_of(hosts, [this](NodeId host) {
+           return host != site_.id() && reporting_.contains(host);
+         });
+}
+
+/// The replica may hold the only copy of acknowledged writes.
+void Sweeper::set_aside(runtime::Group& group) {
+  const GroupId id = group.id();
+  const NodeId member = group.replica().member();
+  if (id == kHostListGroup) return erase(id, member, "a recovery has left it behind");
+  const driver::Driver& own = group.replica().driver();
+  if (own.applied_index() < own.status().commit) return;
+  saving_.insert(id);
+  const auto done = [this, id, member](const Result<std::string>& place) {
+    saving_.erase(id);
+    if (site_.is_finished() || site_.is_stopping()) return;
+    resting_until_[id] = site_.now() + 30 * site_.timeout_ticks();
+    const std::string name = std::to_string(id.value);
+    if (!place) {
+      return site_.log().log(LogLevel::warn,
+                             "replica_not_set_aside",
+                             "cannot save a replica that a recovery has left behind, so it stays",
+                             {{"group", name}, {"error", place.error().message()}});
+    }
+    site_.log().log(LogLevel::warn,
+                    "replica_set_aside",
+                    "a recovery has left a replica behind; its files may have the only copy of "
+                    "acknowledged writes, so delete them only if you do not want those",
+                    {{"group", name}, {"files", *place}});
+    // An operator may have recovered the group from this very replica meanwhile.
+    if (site_.is_left_behind(id)) erase(id, member, "it is set aside");
+  };
+  site_.setup().set_aside(group, site_.back_in_strand<Result<std::string>>(done));
+}
+
+void Sweeper::erase(GroupId group, NodeId member, std::string_view reason) {
+  resting_until_[group] = site_.now() + 5 * site_.timeout_ticks();
+  site_.log().log(LogLevel::info,
+                  "replica_erased",
+                  "erasing a replica, because " + std::string(reason),
+                  {{"group", std::to_string(group.value)}, {"told_by", "the list of hosts"}});
+  site_.order(group, {.only_if_stored = member});
+}
+
+}  // namespace raftkit::placement

@@ -1,0 +1,37 @@
+// Takes the replicas that the cluster no longer wants out of service, and then off their host.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "placement/site.hpp"
+
+namespace raftkit::placement {
+
+/// A replica that its own group has removed is not its concern: the host's owner erases that.
+/// Owner: the engine's strand.
+class Sweeper {
+ public:
+  explicit Sweeper(Site& site) : site_(site) {}
+
+  void tick();
+  /// The coordinator has polled this host, so the list has a quorum.
+  void on_poll(const Overview& overview);
+
+ private:
+  void review();
+  [[nodiscard]] bool has_successor(GroupId group) const;
+  void set_aside(runtime::Group& group);
+  void erase(GroupId group, NodeId member, std::string_view reason);
+
+  Site& site_;
+  HostListPtr reviewed_;
+  std::set<GroupId> suspects_;  // stored groups of which the list may have a newer history
+  std::set<GroupId> hidden_;
+  std::set<NodeId> reporting_;  // as of the last poll
+  std::uint64_t polled_at_ = 0;
+  std::set<GroupId> saving_;
+  std::map<GroupId, std::uint64_t> resting_until_;  // after an attempt
+};
+
+}  // namespace raftkit::placement
