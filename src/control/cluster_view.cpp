@@ -21,8 +21,9 @@ class Diagnosis {
     if (group.replicas.empty()) {
       note(id,
            {},
-           "no host that answers has a replica. Start one that has, or run `raftkit-ctl restore` "
-           "if they are gone for good");
+           std::string(
+               "no host that answers has a replica. Start one that has, or run `raftkit-ctl ") +
+               (id == kHostListGroup ? "recover" : "restore") + "` if they are gone for good");
     } else if (group.leader == NodeId{0}) {
       note(id,
            {},
@@ -175,6 +176,7 @@ void ClusterView::take(Reports&& reports) {
     groups.try_emplace(id);
   for (auto& [id, report] : reports)
     take_report(*this, id, report);
+  if (placement && !groups.empty()) groups.try_emplace(kHostListGroup);
   if (!has_hosts) {
     const auto& members = groups[{}].replicas[self].members;
     if (std::ranges::count(members, self, &MemberReport::host) == 0)
@@ -236,8 +238,25 @@ Result<MemberReport> ClusterView::find_member(GroupId group, const std::string& 
               : host.error();
 }
 
-Result<void> ClusterView::check_survivor(const GroupView& lost) const {
+Result<void> ClusterView::check_answer(NodeId host) const {
+  const State state = hosts.at(host).state;
+  if (state == State::up || state == State::down) return {};
+  return Error(Errc::invalid_argument,
+               name_of(host) +
+                   " is still connected, but does not report: stop it, or try again when the "
+                   "connection has ended");
+}
+
+Result<void> ClusterView::check_survivor(GroupId group) const {
   const auto refusal = [](const std::string& why) { return Error(Errc::invalid_argument, why); };
+  const GroupView& lost = groups.at(group);
+  // Any host can found the list again, but none may still have a replica of it.
+  if (group == kHostListGroup && lost.replicas.empty()) {
+    for (const auto& [id, host] : hosts) {
+      if (auto known = check_answer(id); !known) return known;
+    }
+    return {};
+  }
   if (lost.leader != NodeId{0} || lost.has_quorum())
     return refusal("the group has a leader or a quorum, and needs no recovery");
   const auto own = lost.replicas.find(self);
@@ -246,11 +265,7 @@ Result<void> ClusterView::check_survivor(const GroupView& lost) const {
   if (std::ranges::count(own->second.members, self, &MemberReport::host) == 0)
     return refusal("this member was removed");
   for (const MemberReport& member : lost.newest.members) {
-    const HostView::State state = hosts.at(member.host).state;
-    if (state != HostView::State::up && state != HostView::State::down)
-      return refusal(name_of(member.host) +
-                     " is still connected, but does not report: stop it, or try again when the "
-                     "connection has ended");
+    if (auto known = check_answer(member.host); !known) return known;
   }
   for (const auto& [host, other] : lost.replicas) {
     if (other.is_sound && other.last > own->second.last)

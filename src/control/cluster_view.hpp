@@ -66,7 +66,9 @@ struct ClusterView {
   [[nodiscard]] Result<MemberReport> find_member(GroupId group, const std::string& word) const;
   /// Checks that the group needs a recovery, and that this host is its best survivor. Errors:
   /// invalid_argument.
-  [[nodiscard]] Result<void> check_survivor(const GroupView& lost) const;
+  [[nodiscard]] Result<void> check_survivor(GroupId group) const;
+  /// Fails unless the host has reported, or is known to be unreachable.
+  [[nodiscard]] Result<void> check_answer(NodeId host) const;
 };
 
 /// Returns the ID as --group takes it.

@@ -103,7 +103,7 @@ Operation::Outcome Operation::repair() {
 Operation::Outcome Operation::recover() {
   std::vector<GroupId> lost;
   for (const auto& [id, each] : view_.groups) {
-    const auto fit = view_.check_survivor(each);
+    const auto fit = view_.check_survivor(id);
     if (fit && request_.group.value_or(id) == id) lost.push_back(id);
     if (!fit && (request_.group == id || !view_.has_hosts)) return fit.error();
   }
@@ -112,16 +112,21 @@ Operation::Outcome Operation::recover() {
                  "this host is not the best survivor of any such group without a quorum");
   const std::string subject = view_.name_of(view_.self) + " becomes the only member of " +
                               (view_.has_hosts ? describe(lost) : "a new cluster");
-  const Index last = view_.groups.at(lost.front()).replicas.at(view_.self).last.index;
+  const auto& replicas = view_.groups.at(lost.front()).replicas;
+  const Index last = replicas.empty() ? Index() : replicas.at(view_.self).last.index;
   std::string others;
-  for (const auto& [host, other] : view_.groups.at(lost.front()).replicas) {
+  for (const auto& [host, other] : replicas) {
     if (host != view_.self && !view_.has_hosts)
       others += " Stop " + view_.name_of(host) + " and set its data aside: do not recover it too.";
   }
   if (!request_.is_confirmed) {
     return question(subject + ". Acknowledged writes that it has not received" +
-                    (lost.size() == 1 ? ", after entry " + std::to_string(last.value) + "," : "") +
-                    " are lost. The other members must never run with their old data again." +
+                    (lost.size() == 1 && !replicas.empty()
+                         ? ", after entry " + std::to_string(last.value) + ","
+                         : "") +
+                    " are lost. The other members " +
+                    (view_.placement ? "set their old data aside when they return."
+                                     : "must never run with their old data again.") +
                     others);
   }
   if (view_.has_hosts) {

@@ -4,6 +4,7 @@
 
 #include "base/records.hpp"
 #include "driver/peers/era.hpp"
+#include "driver/recovery.hpp"
 
 namespace raftkit::placement {
 
@@ -25,6 +26,17 @@ std::string_view refusal_for(Site::Standing standing) {
       break;
   }
   return {};
+}
+
+Seed seed_of(const HostList& list) {
+  const auto install = [content = base::encode_record(list)](
+                           StateMachine& machine, const SnapshotMeta& meta) -> Result<std::string> {
+    const auto sink = machine.restore(meta);
+    auto done = sink ? (*sink)->write(content.span()) : sink.error();
+    if (done) done = (*sink)->commit();
+    return done ? Result<std::string>(std::string()) : done.error();
+  };
+  return {.install = install, .last = list.version, .level = kHostListLevel};
 }
 
 }  // namespace
@@ -98,9 +110,30 @@ void Placement::start_list() {
   site_.order(kHostListGroup, {ReplicaOptions{.founders = founders, .level = kHostListLevel}});
 }
 
+/// A recovery of the list on a host without its replica founds it again from what the host knows.
+/// After a restart that is only the options, and the groups may lie on hosts that have yet to call.
+void Placement::complete(GroupId group, ReplicaOptions& start) {
+  if (group != kHostListGroup || !start.force_new_group || site_.is_finished() ||
+      site_.is_stored(group) || site_.is_impostor())
+    return;
+  HostList list = site_.list();
+  if (!list.is_begun && site_.origin() == 0) return;
+  if (!std::exchange(list.is_begun, true)) {
+    for (const auto& [id, first] : site_.rules().first_groups)
+      list.groups[id].stage = Stage::sought;
+  }
+  list.apply({.described = {site_.self()}, .origin = site_.origin()});
+  list.version = std::max(list.version, driver::kBootstrap);
+  ++list.version.index;
+  start = {.founders = {{.id = site_.id(), .peer_urls = site_.self().member.peer_urls}},
+           .seed = [seed = seed_of(list)] { return seed; },
+           .generation = site_.draw_number() | 1U};
+}
+
 /// The list may have learned of the restore from the other founders already.
 std::uint64_t Placement::era_of_restored(GroupId group, std::uint64_t founding_digest) const {
   const HostList& list = site_.list();
+  if (group == kHostListGroup) return driver::era_of(list.version.term) + 1;
   const auto listed = list.groups.find(group);
   if (listed == list.groups.end() || listed->second.stage == Stage::wanted ||
       (listed->second.is_from_backup && !listed->second.founders.empty()))

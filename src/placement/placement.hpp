@@ -53,6 +53,7 @@ class Placement final : public runtime::HostLayer {
   [[nodiscard]] std::uint64_t era_of(GroupId group) const override {
     return site_.list().history_of(group).era;
   }
+  void complete(GroupId group, ReplicaOptions& start) override;
   [[nodiscard]] std::uint64_t era_of_restored(GroupId group,
                                               std::uint64_t founding_digest) const override;
 

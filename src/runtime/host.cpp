@@ -166,8 +166,10 @@ Result<void> GroupManager::start() {
 // --- owned replicas
 
 void GroupManager::order(GroupId group, ReplicaOwner::Order order) {
-  in_strand(
-      [this, group, order = std::move(order)]() mutable { owner_->add(group, std::move(order)); });
+  in_strand([this, group, order = std::move(order)]() mutable {
+    if (layer_ != nullptr && order.start) layer_->complete(group, *order.start);
+    owner_->add(group, std::move(order));
+  });
 }
 
 void GroupManager::on_placement(NodeId host, const hub::Notice& notice) {

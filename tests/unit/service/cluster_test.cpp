@@ -365,6 +365,28 @@ TEST_CASE("A replica that cannot be set aside stays, serves nobody, and can be r
   count_to(cluster.add(0), 4);
 }
 
+TEST_CASE("A host without a replica of the list can restore it, also after a restart") {
+  Cluster cluster(1);
+  Service& first = cluster.add(0);
+  must(first.add_groups({GroupId{99}}));
+  count_to(first, 1);
+  CHECK(ask(first.replica(GroupId{99}), "a") == "1");
+  wait_until([&] { return must(first.cluster_status()).waiting.empty(); });
+  must(first.erase_replica(kHostListGroup));
+  const bool restarts = GENERATE(false, true);
+  if (restarts) {
+    cluster.stop(0);
+    cluster.add(0);
+  }
+
+  must(cluster[0].start_replica(kHostListGroup, {.force_new_group = true}));
+
+  if (restarts) must(cluster[0].add_groups({GroupId{99}}));
+  count_to(cluster.add(1), 2);
+  cluster.await_replicas(1, kGroups + 1);
+  CHECK(ask(cluster[1].replica(GroupId{99}), "a") == "2");
+}
+
 TEST_CASE("A group that is restored leaves its old replicas behind") {
   const TemporaryDirectory root;
   Cluster cluster(3);

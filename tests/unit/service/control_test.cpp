@@ -70,7 +70,7 @@ std::string obstacle_to_recovery(std::uint64_t voters,
   }
   control::ClusterView view{NodeId{1}, true};
   view.take(std::move(reports));
-  return message_of(view.check_survivor(view.groups.at({})));
+  return message_of(view.check_survivor({}));
 }
 
 TEST_CASE("Only the sound survivor with the newest log may recover a group without a quorum") {
@@ -90,6 +90,30 @@ TEST_CASE("Only the sound survivor with the newest log may recover a group witho
   CHECK_THAT(obstacle_to_recovery(5, {damaged, ending(2, 5)}), Contains("no sound copy"));
   CHECK_THAT(obstacle_to_recovery(3, {ending(2, 5), ending(2, 5)}), Contains("needs no recovery"));
   CHECK(obstacle_to_recovery(3, {left_behind, left_behind}).empty());
+}
+
+TEST_CASE("The list is founded again only if no host can still have a replica of it") {
+  control::HostReport own;
+  own.replicas[{}].id = NodeId{1};
+  Result<control::HostReport> other = Errc::peer_unreachable;
+  std::string obstacle;
+  SECTION("the other host is down") {}
+  SECTION("it is silent") {
+    other = Errc::timed_out;
+    obstacle = "still connected";
+  }
+  SECTION("it has a replica") {
+    other = control::HostReport{{}, {{kHostListGroup, {}}}, {}, {}};
+    obstacle = "another survivor";
+  }
+  control::ClusterView view{NodeId{1}, true};
+  view.placement = ClusterStatus{.hosts = {{{.id = NodeId{2}}, ""}}};
+
+  view.take({{NodeId{1}, own}, {NodeId{2}, other}});
+
+  const Result<void> verdict = view.check_survivor(kHostListGroup);
+  CHECK(verdict.has_value() == obstacle.empty());
+  CHECK_THAT(message_of(verdict), Contains(obstacle));
 }
 
 TEST_CASE("Two leaders of one group are a problem, unless one is only late") {
