@@ -82,6 +82,8 @@ struct ClusterStatus {
   std::vector<std::string> waiting = {};
   /// Whether an operator has paused the moves.
   bool is_paused = false;
+  /// The groups that were removed, in ascending order. Their IDs cannot be used again.
+  std::vector<GroupId> removed_groups = {};
 };
 
 }  // namespace raftkit

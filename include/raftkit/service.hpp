@@ -499,9 +499,20 @@ class Service : public Replica {
   /// any host, and fail with not_supported without PlacementOptions.
   [[nodiscard]] Result<ClusterStatus> cluster_status() const;
   /// Has the cluster found the groups that it lacks. It blocks until they are listed. Other hosts
-  /// learn of them within an election timeout. After any error, the call can be repeated.
+  /// learn of them within an election timeout. After any error, the call can be repeated. The
+  /// error is `removed` if one of the groups was removed. The others are then added.
   [[nodiscard]] Result<void> add_groups(const std::vector<GroupId>& groups,
                                         const CallLimits& limits = {});
+  /// Removes groups with all their data, also if they have no quorum. That cannot be undone, and
+  /// their IDs cannot be used again. It blocks until the removal is recorded. Each host erases its
+  /// replicas when it learns of that, and calls for them then fail with not_found.
+  ///
+  /// Errors:
+  /// - not_found: The cluster has never had one of the groups. None is removed.
+  /// - not_supported: A host runs a release before 0.7.0. None is removed.
+  /// - After any other error the groups may be removed, and the call can be repeated.
+  [[nodiscard]] Result<void> remove_groups(const std::vector<GroupId>& groups,
+                                           const CallLimits& limits = {});
   /// Has the cluster move all replicas off a host, which may be dead, or takes that back. It blocks
   /// until that is recorded. Stop the host when ClusterStatus::Host::is_empty. The error for an
   /// unknown host is peer_not_found.

@@ -153,15 +153,15 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   }
 
   Result<void> plan_placement() {
-    auto seeds = assembly::seeds_of_cluster(disk_, options_.member);
-    if (!seeds) return std::move(seeds).error();
     const PlacementOptions& given = options_.placement.value();
     setup_ = {given,
               given.founders.empty() ? identity_->founders : given.founders,
               {},
-              *std::move(seeds),
+              {},
               host_options_.balance_leaders && !host_options_.rank,
               assembly::setting_aside(disk_, options_.member)};
+    if (auto added = assembly::add_cluster_backup(disk_, options_.member, setup_); !added)
+      return added;
     if (setup_.balances_leaders) host_options_.balance_leaders = false;
     if (!options_.transport) setup_.contacts = assembly::hosts_to_join(options_.member, peers());
     if (!is_new_ || !setup_.contacts.empty() || !setup_.founding_hosts.empty())

@@ -59,7 +59,7 @@ Result<placement::Manifest> verified_manifest(storage::Disk& disk,
   const PlacementOptions& wanted = options.placement.value();
   for (GroupId group = wanted.first_group; group.value - wanted.first_group.value < wanted.groups;
        ++group.value) {
-    if (manifest->hashes.contains(group)) continue;
+    if (manifest->hashes.contains(group) || manifest->removed.contains(group)) continue;
     return Error(Errc::invalid_option,
                  "the backup has no group " + std::to_string(group.value) +
                      ": start with its own " + std::to_string(manifest->hashes.size()) +
@@ -177,18 +177,19 @@ std::string token_suffix(storage::Disk& disk, const config::MemberOptions& membe
   return text.substr(text.rfind(' '));
 }
 
-Result<std::map<GroupId, SeedFactory>> seeds_of_cluster(storage::Disk& disk,
-                                                        const config::MemberOptions& member) {
-  std::map<GroupId, SeedFactory> seeds;
-  if (!disk.exists(manifest_copy_in(member))) return seeds;
+Result<void> add_cluster_backup(storage::Disk& disk,
+                                const config::MemberOptions& member,
+                                placement::Setup& setup) {
+  if (!disk.exists(manifest_copy_in(member))) return {};
   const auto manifest = placement::Manifest::read(disk, manifest_copy_in(member));
   if (!manifest)
     return Error(manifest.error().code(),
                  manifest.error().message() +
                      ": remove the file if all groups are founded, and otherwise copy the backup's "
                      "MANIFEST there");
+  setup.removed = manifest->removed;
   for (const auto& each : manifest->hashes) {
-    seeds[each.first] = seed_from_source(
+    setup.backup[each.first] = seed_from_source(
         [&disk,
          group = each.first,
          own = placement::Manifest{{each}},
@@ -201,7 +202,7 @@ Result<std::map<GroupId, SeedFactory>> seeds_of_cluster(storage::Disk& disk,
           return open_backup(directory + own.file_of(group), {&disk});
         });
   }
-  return seeds;
+  return {};
 }
 
 }  // namespace assembly

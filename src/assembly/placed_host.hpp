@@ -14,9 +14,10 @@ namespace raftkit::assembly {
 /// refuse each other.
 [[nodiscard]] std::string token_suffix(storage::Disk& disk, const config::MemberOptions& member);
 
-/// Returns the seeds of the backup from which the cluster has started, if there was one.
-[[nodiscard]] Result<std::map<GroupId, SeedFactory>> seeds_of_cluster(
-    storage::Disk& disk, const config::MemberOptions& member);
+/// Adds the groups of the backup from which the cluster has started, if there was one.
+[[nodiscard]] Result<void> add_cluster_backup(storage::Disk& disk,
+                                              const config::MemberOptions& member,
+                                              placement::Setup& setup);
 
 /// Saves `contacts` at a host's first start, and supplies them at a later one if `contacts` is
 /// empty. The cluster does not look for a host that it has not listed yet, so that host must find

@@ -71,6 +71,7 @@ Operation::Function Operation::function_of(const Verb& verb) {
       {"pause", &Operation::pause},
       {"resume", &Operation::resume},
       {"add-group", &Operation::add_group},
+      {"remove-group", &Operation::remove_group},
   });
   static_assert(std::ranges::equal(functions, kVerbs, {}, &Row::first, &Verb::name),
                 "each verb needs a function");

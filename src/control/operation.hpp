@@ -88,6 +88,7 @@ class Operation {
   [[nodiscard]] Outcome pause();
   [[nodiscard]] Outcome resume();
   [[nodiscard]] Outcome add_group();
+  [[nodiscard]] Outcome remove_group();
   [[nodiscard]] Outcome retire();
   [[nodiscard]] Outcome unretire();
   [[nodiscard]] Result<NodeId> set_retired(bool is_retired) const;

@@ -109,6 +109,18 @@ Operation::Outcome Operation::add_group() {
               "The cluster has " + describe({group()}) + ".");
 }
 
+Operation::Outcome Operation::remove_group() {
+  if (!request_.group) return check_group().error();
+  if (group() == kHostListGroup)
+    return Error(Errc::invalid_argument, "the cluster needs its list of hosts");
+  if (auto known = check_group(); !known && !request_.is_confirmed) return std::move(known).error();
+  if (!request_.is_confirmed)
+    return question("All replicas of " + describe({group()}) +
+                    " are deleted with their data, and its ID cannot be used again.");
+  return done(change_list({.removed = {group()}}),
+              "The cluster has removed " + describe({group()}) + ".");
+}
+
 Result<NodeId> Operation::set_retired(bool is_retired) const {
   const auto host = view_.find_host(word(1));
   if (!host) return host.error();

@@ -95,6 +95,7 @@ inline constexpr auto kVerbs = std::to_array<Verb>({
     {Scope::placement, "pause", "", "Begin no further moves."},
     {Scope::placement, "resume", "", "End a pause."},
     {Scope::placement, "add-group", "", "Add the group that --group names."},
+    {Scope::placement, "remove-group", "", "Delete the group that --group names, with its data."},
 });
 
 /// Errors: invalid_argument, for an unknown verb or a wrong number of arguments.

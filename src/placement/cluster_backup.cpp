@@ -130,8 +130,9 @@ Result<void> write_groups(Placement& cluster,
                                  if (options.progress)
                                    options.progress({earlier_bytes + own.done_bytes});
                                }};
-  Manifest manifest;
-  for (const GroupId group : cluster.status().groups) {
+  const ClusterStatus status = cluster.status();
+  Manifest manifest{{}, {status.removed_groups.begin(), status.removed_groups.end()}};
+  for (const GroupId group : status.groups) {
     const auto written = back_up_group(cluster, group, unnamed, counting, stop);
     const auto hash = written ? hash_of_file(disk, unnamed) : written.error();
     if (!hash)
@@ -153,7 +154,9 @@ Result<void> write_groups(Placement& cluster,
 }  // namespace
 
 std::string Manifest::text() const {
-  std::string text = std::string(kManifestHead) + "1\n";
+  std::string text = std::string(kManifestHead) + (removed.empty() ? "1\n" : "2\n");
+  for (const GroupId group : removed)
+    text += "removed " + std::to_string(group.value) + "\n";
   for (const auto& [group, hash] : hashes)
     text += "group " + std::to_string(group.value) + " " + hash + "\n";
   return text + "end " + to_hex(crc32c(std::as_bytes(std::span(text)))) + "\n";
@@ -165,11 +168,13 @@ Result<Manifest> Manifest::parse(std::string text) {
   if (!text.starts_with(kManifestHead)) return damaged;
   std::istringstream words(text.substr(kManifestHead.size()));
   std::uint64_t number = 0;
-  if (words >> number && number > 1)
+  if (words >> number && number > 2)
     return Error(Errc::not_supported, "a newer release of raftkit has written the backup");
   Manifest manifest;
-  for (std::string word, hash; words >> word >> number >> hash && word == "group";) {
-    if (hash.find_first_not_of(kHashDigits) == std::string::npos)
+  for (std::string word, hash; words >> word >> number;) {
+    if (word == "removed") manifest.removed.insert(GroupId{number});
+    if (word == "group" && words >> hash &&
+        hash.find_first_not_of(kHashDigits) == std::string::npos)
       manifest.hashes[GroupId{number}] = hash;
   }
   if (manifest.text() != text || manifest.hashes.empty()) return damaged;

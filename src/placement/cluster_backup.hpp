@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <stop_token>
 #include <string>
 
@@ -28,6 +29,7 @@ struct Manifest {
                                     GroupId group) const;
 
   std::map<GroupId, std::string> hashes;  ///< of the files
+  std::set<GroupId> removed = {};
 };
 
 /// Who has said which groups a backup needs.

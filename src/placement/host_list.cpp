@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "raftkit/host_types.hpp"
+
 #include "base/records.hpp"
 
 namespace raftkit::placement {
@@ -35,14 +37,27 @@ void HostList::apply(const ListChange& change) {
   }
   for (const auto& [id, group] : change.placed) {
     ListedGroup& own = groups[id];
+    if (own.stage == Stage::removed) continue;
     // The founders are chosen once, even if an earlier plan is committed late.
     if (own.stage != Stage::placed || group.founders.empty() || group.founders == own.founders)
       own = group;
+  }
+  if (std::ranges::all_of(change.removed, [this](GroupId id) { return knows(id); })) {
+    for (const GroupId id : change.removed)
+      groups.at(id) = {Stage::removed};
   }
   origin = change.origin.value_or(origin);
   is_paused = change.paused.value_or(is_paused);
   is_begun = change.begun.value_or(is_begun);
   most_replicas = std::max(most_replicas, change.most_replicas.value_or(0));
+}
+
+bool HostList::knows(GroupId group) const {
+  return group != kHostListGroup && groups.contains(group);
+}
+
+bool HostList::is_removed(GroupId group) const {
+  return knows(group) && groups.at(group).stage == Stage::removed;
 }
 
 History HostList::history_of(GroupId group) const {

@@ -33,6 +33,7 @@ enum class Stage : std::uint8_t {
   wanted = 0,
   sought = 1,  ///< It may exist on hosts that are not listed yet, so it must not be founded.
   placed = 2,
+  removed = 3,  ///< It stays in the list for good, so that no host's options add it again.
 };
 
 /// Tells the replicas of a recovered or restored group from those that it has left behind.
@@ -71,6 +72,7 @@ struct ListChange {
   std::optional<bool> begun = {};
   std::optional<std::size_t> most_replicas = {};
   std::optional<std::uint64_t> origin = {};
+  std::vector<GroupId> removed = {};  ///< without any effect unless the list has all of them
 
   static auto fields(auto& self) {
     return std::tie(self.described,
@@ -82,7 +84,8 @@ struct ListChange {
                     self.paused,
                     self.begun,
                     self.most_replicas,
-                    self.origin);
+                    self.origin,
+                    self.removed);
   }
 };
 
@@ -100,6 +103,9 @@ struct HostList {
   std::uint64_t origin = 0;  ///< the cluster's random ID; 0 until all hosts run 0.7.0 or later
 
   void apply(const ListChange& change);
+  /// Returns whether it is or was one of the application's groups.
+  [[nodiscard]] bool knows(GroupId group) const;
+  [[nodiscard]] bool is_removed(GroupId group) const;
   [[nodiscard]] History history_of(GroupId group) const;
   [[nodiscard]] std::string name_of(NodeId host) const;
 

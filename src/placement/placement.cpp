@@ -28,6 +28,20 @@ std::string_view refusal_for(Site::Standing standing) {
   return {};
 }
 
+Result<void> check_effect(const ListChange& change, const HostList& list) {
+  for (const auto& [id, group] : change.added) {
+    if (list.is_removed(id))
+      return Error(Errc::removed,
+                   "group " + std::to_string(id.value) + " was removed: choose a new ID");
+  }
+  for (const GroupId id : change.removed) {
+    if (!list.knows(id))
+      return Error(Errc::not_found,
+                   "the cluster has no group " + std::to_string(id.value) + ", so none is removed");
+  }
+  return {};
+}
+
 Seed seed_of(const HostList& list) {
   const auto install = [content = base::encode_record(list)](
                            StateMachine& machine, const SnapshotMeta& meta) -> Result<std::string> {
@@ -120,7 +134,7 @@ void Placement::complete(GroupId group, ReplicaOptions& start) {
   if (!list.is_begun && site_.origin() == 0) return;
   if (!std::exchange(list.is_begun, true)) {
     for (const auto& [id, first] : site_.rules().first_groups)
-      list.groups[id].stage = Stage::sought;
+      list.groups[id].stage = first.stage == Stage::removed ? first.stage : Stage::sought;
   }
   list.apply({.described = {site_.self()}, .origin = site_.origin()});
   list.version = std::max(list.version, driver::kBootstrap);
@@ -233,22 +247,26 @@ void Placement::query(GroupId group,
 }
 
 void Placement::change(const ListChange& change, detail::Completion<Result<void>> done) {
+  if (!change.removed.empty() && lacks_origin()) {
+    return done(Error(Errc::not_supported,
+                      "groups can be removed only when all hosts run raftkit 0.7.0 or later"));
+  }
   const SessionClientOptions options;
-  auto fetch_list = [this, options, done = std::move(done)](error_code failed,
-                                                            const ProposeResult&) mutable {
+  auto fetch_list = [this, options, change, done = std::move(done)](error_code failed,
+                                                                    const ProposeResult&) mutable {
     if (failed) return done(Error(failed, "the list of hosts: " + failed.message()));
     router_.query(kHostListGroup,
                   {},
                   options.retry_for,
-                  site_.back_in_strand<Result<Bytes>>(
-                      [this, done = std::move(done)](const Result<Bytes>& list) mutable {
-                        site_.adopt(list);
-                        publish({shown_.leaders,
-                                 shown_.moves,
-                                 {"the list of hosts has just changed"},
-                                 shown_.with_other_groups});
-                        done(list ? Result<void>() : Error(Errc::commit_unknown));
-                      }));
+                  site_.back_in_strand<Result<Bytes>>([this, change, done = std::move(done)](
+                                                          const Result<Bytes>& list) mutable {
+                    site_.adopt(list);
+                    publish({shown_.leaders,
+                             shown_.moves,
+                             {"the list of hosts has just changed"},
+                             shown_.with_other_groups});
+                    done(list ? check_effect(change, site_.list()) : Error(Errc::commit_unknown));
+                  }));
   };
   const Bytes command = base::encode_record(change);
   auto committed = site_.back_in_strand<error_code, ProposeResult>(std::move(fetch_list));
@@ -306,6 +324,11 @@ void Placement::publish(const Overview& overview) {
   shown_ = refusal.empty() ? overview : Overview{.waiting = {std::string(refusal)}};
 }
 
+bool Placement::lacks_origin() const {
+  const std::lock_guard lock(mutex_);
+  return shown_list_->is_begun && shown_list_->origin == 0;
+}
+
 ClusterStatus Placement::status() const {
   std::unique_lock lock(mutex_);
   const HostListPtr list = shown_list_;
@@ -314,7 +337,8 @@ ClusterStatus Placement::status() const {
   ClusterStatus status{.waiting = overview.waiting, .is_paused = list->is_paused};
   std::map<NodeId, std::size_t> replicas;
   for (const auto& [id, group] : list->groups) {
-    if (id != kHostListGroup) status.groups.push_back(id);
+    if (id != kHostListGroup)
+      (group.stage == Stage::removed ? status.removed_groups : status.groups).push_back(id);
     for (const NodeId host : group.hosts)
       replicas[host] += id == kHostListGroup ? 0U : 1U;
   }

@@ -65,6 +65,8 @@ class Placement final : public runtime::HostLayer {
   void seek_list();
   void enlist();
   void publish(const Overview& overview);
+  /// Returns whether the cluster is known to have no origin yet. Any thread.
+  [[nodiscard]] bool lacks_origin() const;
 
   Site site_;
   Agent agent_{site_};

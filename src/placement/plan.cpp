@@ -176,11 +176,16 @@ void Planner::begin() {
   if (!are_hosts_known_ && !has_history) return;
   plan_.change.begun = true;
   plan_.change.added = rules_.first_groups;
-  for (auto& [id, group] : plan_.change.added)
-    group.stage = has_history ? Stage::sought : Stage::wanted;
+  for (auto& [id, group] : plan_.change.added) {
+    if (group.stage != Stage::removed) group.stage = has_history ? Stage::sought : Stage::wanted;
+  }
 }
 
 void Planner::review_group(GroupId id, const Survey::Group& seen) {
+  if (list_.is_removed(id)) {
+    if (!seen.stored_on.empty()) wait(id, "it is removed, and a replica has yet to be erased");
+    return;
+  }
   const ListedGroup listed = list_.groups.contains(id) ? list_.groups.at(id) : ListedGroup();
   ListedGroup next = listed;
   if (listed.stage != Stage::placed && !seen.stored_on.empty())

@@ -86,6 +86,7 @@ NodeId Router::leader_of(GroupId group) const {
 
 bool Router::is_unknown(GroupId group) const {
   const HostList& list = site_.list();
+  if (list.is_removed(group)) return true;
   return list.is_begun && !list.groups.contains(group) &&
          !site_.rules().first_groups.contains(group) && group != kHostListGroup &&
          !site_.is_stored(group);

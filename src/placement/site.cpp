@@ -35,6 +35,8 @@ Rules Site::make_rules() const {
     made.first_groups.try_emplace(GroupId{options.first_group.value + each});
   for (const auto& [group, seed] : setup_.backup)
     made.first_groups[group].is_from_backup = true;
+  for (const GroupId group : setup_.removed)
+    made.first_groups[group].stage = Stage::removed;
   return made;
 }
 
@@ -159,7 +161,7 @@ bool Site::is_left_behind(GroupId group) const {
 }
 
 std::shared_ptr<runtime::Group> Site::running(GroupId group) const {
-  return is_impostor() || is_left_behind(group) ? nullptr : find(group);
+  return is_impostor() || list_->is_removed(group) || is_left_behind(group) ? nullptr : find(group);
 }
 
 std::shared_ptr<runtime::Group> Site::find(GroupId group) const {

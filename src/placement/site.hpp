@@ -21,6 +21,7 @@ struct Setup {
   std::map<GroupId, SeedFactory> backup = {};  ///< that the cluster starts from
   bool balances_leaders = true;
   SetAside set_aside = {};
+  std::set<GroupId> removed = {};  ///< before the backup was taken
 };
 
 [[nodiscard]] History history_of(const driver::Driver& replica);
@@ -110,7 +111,7 @@ class Site {
 
   /// Returns whether the list has a newer history than the group's replica here.
   [[nodiscard]] bool is_left_behind(GroupId group) const;
-  /// Returns the group's replica if it runs here and is not left behind, and otherwise null.
+  /// Returns the group's replica if it runs here and may serve, and otherwise null.
   [[nodiscard]] std::shared_ptr<runtime::Group> running(GroupId group) const;
   /// Returns it whatever the list says.
   [[nodiscard]] std::shared_ptr<runtime::Group> find(GroupId group) const;

@@ -17,10 +17,15 @@ void Sweeper::on_poll(const Overview& overview) {
 void Sweeper::review() {
   reviewed_ = site_.shared_list();
   suspects_.clear();
-  for (const GroupId group : site_.catalog().groups()) {
-    if (site_.is_impostor() || reviewed_->history_of(group).era > 0) suspects_.insert(group);
-  }
   std::erase_if(resting_until_, [this](const auto& each) { return each.second <= site_.now(); });
+  for (const GroupId group : site_.catalog().groups()) {
+    const bool is_removed = reviewed_->is_removed(group);
+    if (is_removed || site_.is_impostor() || reviewed_->history_of(group).era > 0)
+      suspects_.insert(group);
+    // A list without an origin could be that of a second founding.
+    if (is_removed && reviewed_->origin != 0 && !resting_until_.contains(group))
+      erase(group, site_.catalog().member_of(group).value(), "its group is removed");
+  }
 
   // It has founded the list while the others were down, and they refuse that replica.
   const auto list = site_.find(kHostListGroup);
@@ -35,7 +40,7 @@ void Sweeper::tick() {
   std::set<GroupId> hidden;
   for (const GroupId id : suspects_) {
     const bool is_left_behind = site_.is_left_behind(id);
-    if (is_left_behind || site_.is_impostor()) hidden.insert(id);
+    if (is_left_behind || site_.is_impostor() || reviewed_->is_removed(id)) hidden.insert(id);
     if (is_left_behind && saving_.size() < most_at_once && !saving_.contains(id) &&
         !resting_until_.contains(id) && has_successor(id))
       set_aside(*site_.find(id));
@@ -47,9 +52,8 @@ void Sweeper::tick() {
 bool Sweeper::has_successor(GroupId group) const {
   const std::vector<NodeId>& hosts = site_.list().groups.at(group).hosts;
   return site_.now() < polled_at_ + 3 * site_.timeout_ticks() &&
-         std::ranges::any_of(hosts, [this](NodeId host) {
-           return host != site_.id() && reporting_.contains(host);
-         });
+         std::ranges::count(hosts, site_.id()) == 0 &&
+         std::ranges::any_of(hosts, [this](NodeId host) { return reporting_.contains(host); });
 }
 
 /// The replica may hold the only copy of acknowledged writes.

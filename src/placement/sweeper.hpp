@@ -26,7 +26,7 @@ class Sweeper {
 
   Site& site_;
   HostListPtr reviewed_;
-  std::set<GroupId> suspects_;  // stored groups of which the list may have a newer history
+  std::set<GroupId> suspects_;  // stored groups whose replicas may have to be hidden
   std::set<GroupId> hidden_;
   std::set<NodeId> reporting_;  // as of the last poll
   std::uint64_t polled_at_ = 0;

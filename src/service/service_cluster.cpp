@@ -113,6 +113,10 @@ Result<void> Service::add_groups(const std::vector<GroupId>& groups, const CallL
   return change_list(*service_, change, limits);
 }
 
+Result<void> Service::remove_groups(const std::vector<GroupId>& groups, const CallLimits& limits) {
+  return change_list(*service_, {.removed = groups}, limits);
+}
+
 Result<void> Service::retire(NodeId host, bool is_retired, const CallLimits& limits) {
   if (auto changed = change_list(*service_, {.retired = {{host, is_retired}}}, limits); !changed)
     return changed;

@@ -427,6 +427,35 @@ std::vector<std::filesystem::path> back_up(const std::string& directory) {
   return files;
 }
 
+TEST_CASE("A removed group leaves all hosts, also one that was away, and never returns") {
+  const TemporaryDirectory root;
+  constexpr GroupId gone{1};
+  Cluster cluster(3);
+  found_three(cluster);
+  cluster.stop(2);
+  CHECK(error_of(cluster[0].remove_groups({gone, GroupId{99}})) == Errc::not_found);
+  CHECK(error_of(cluster[0].remove_groups({kHostListGroup})) == Errc::not_found);
+  count_to(cluster[0], 2);
+
+  must(cluster[0].remove_groups({gone}));
+
+  cluster.add(2);
+  for (std::size_t each = 0; each < 3; ++each) {
+    wait_until([&] { return cluster[each].stored_groups().size() == kGroups - 1; });
+    CHECK(error_of(cluster[each].replica(gone).query({})) == Errc::not_found);
+  }
+  CHECK(error_of(cluster[1].add_groups({gone})) == Errc::removed);
+  must(cluster[1].remove_groups({gone}));
+  must(cluster[1].backup_cluster(root / "backup"));
+
+  Cluster restored(1);
+  restored.backup = root / "backup";
+  CHECK(ask(restored.add(0), "a") == "3");
+  wait_until([&] { return must(restored[0].cluster_status()).waiting.empty(); });
+  CHECK(must(restored[0].cluster_status()).removed_groups == std::vector{gone});
+  CHECK(restored[0].stored_groups().size() == kGroups - 1);
+}
+
 TEST_CASE("A backup needs the quorums of the groups, but not that of the list of hosts") {
   const TemporaryDirectory root;
   Cluster cluster(1);

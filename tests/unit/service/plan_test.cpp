@@ -291,6 +291,20 @@ TEST_CASE("A host with another directory of this cluster is listed anew", "[plac
   CHECK(text_of(plan).empty());
 }
 
+TEST_CASE("Neither a late plan nor a host's options bring a removed group back", "[placement]") {
+  const Situation situation;
+  placement::HostList list = list_of(situation);
+  const placement::ListedGroup before = list.groups.at(GroupId{1});
+  placement::Survey survey;
+  survey.take(list, round_of(situation, list, 0));
+
+  list.apply({.removed = {GroupId{1}}});
+  list.apply({.added = {{GroupId{1}, {}}}, .placed = {{GroupId{1}, before}}});
+
+  CHECK(list.is_removed(GroupId{1}));
+  CHECK(make_plan(list, survey, rules()).change.placed.empty());
+}
+
 TEST_CASE("A list draws an origin only when no host can have one", "[placement]") {
   const Situation situation;
   placement::HostList list = list_of(situation);
