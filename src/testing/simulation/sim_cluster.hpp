@@ -9,6 +9,7 @@
 #include "testing/simulation/sim_faults.hpp"
 #include "testing/simulation/sim_images.hpp"
 #include "testing/simulation/sim_placement.hpp"
+#include "testing/simulation/sim_returns.hpp"
 
 namespace raftkit::testing {
 
@@ -44,6 +45,7 @@ class SimCluster {
   SimOperator operator_{world_};
   SimFaults faults_{world_, operator_};
   SimImages images_{world_, faults_, operator_};
+  SimReturns returns_{world_, images_};
   std::optional<SimPlacement> placement_;
   std::deque<SimClients> clients_;
   std::optional<SimBackup> backup_;

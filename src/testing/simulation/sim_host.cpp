@@ -279,6 +279,13 @@ SimReplica& SimHost::add_replica(SimGroup& group, NodeId member) {
   return *replicas_.emplace_back(std::make_unique<SimReplica>(world_, *this, group, member));
 }
 
+SimReplica& SimHost::replica_of(SimGroup& group, NodeId member) {
+  const auto found = std::ranges::find_if(replicas_, [&](const auto& each) {
+    return &each->group() == &group && each->id() == member;
+  });
+  return found == replicas_.end() ? add_replica(group, member) : **found;
+}
+
 SimReplica* SimHost::find(GroupId group) const {
   const auto found = current_.find(group);
   return found != current_.end() && found->second->is_up() ? found->second : nullptr;

@@ -131,6 +131,8 @@ class SimHost final : private runtime::EngineTracer {
   // --- groups
 
   SimReplica& add_replica(SimGroup& group, NodeId member);
+  /// Returns the replica that has had this member ID here, or adds one.
+  SimReplica& replica_of(SimGroup& group, NodeId member);
   /// From now on, what this host does in the group counts only for the checks of `branch`.
   SimGroup& branch_off(const SimGroup& branch) {
     return branches_.try_emplace(branch.id, branch).first->second;

@@ -31,6 +31,7 @@ class SimImages {
       : world_(world), faults_(faults), operator_(staff) {}
 
   void run();
+  void switch_checks_off();
 
   [[nodiscard]] static bool is_verdict(const Error& error);
   void on_verdict(const SimReplica& replica, const Error& error);
@@ -52,7 +53,6 @@ class SimImages {
   /// Returns whether the first group has gained voters until it has `count`.
   [[nodiscard]] bool grow_to(std::size_t count);
   void mount_late(bool begins_empty);
-  void switch_checks_off();
   /// Returns what a linearizable read gives on each member that answers one.
   [[nodiscard]] std::map<NodeId, ListValue> read_everywhere(SimGroup& group);
   void require_service(SimGroup& group, const char* otherwise);

@@ -95,6 +95,10 @@ class SimLog final : public LogStorage, public SharedLog {
     return models_.at(group).written.entries;
   }
 
+  [[nodiscard]] const LoadedLog& written_log(GroupId group) const {
+    return models_.at(group).written.log;
+  }
+
   [[nodiscard]] Image take_image() const { return {files_.image(), models_, erased_}; }
   void restore(const Image& image);
   [[nodiscard]] bool is_failing() const { return is_failing_; }

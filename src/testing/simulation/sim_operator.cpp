@@ -24,6 +24,7 @@ void SimOperator::start() {
   world_.clock.after(milliseconds(200), [this] { start(); });
   for (const auto& [id, host] : world_.hosts)
     look_after(*host);
+  if (world_.returns != nullptr) return;
   if (world_.placement != nullptr) return world_.placement->look_after();
   for (auto& [id, group] : world_.groups)
     look_after(group);

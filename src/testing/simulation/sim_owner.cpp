@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "testing/simulation/sim_host.hpp"
+#include "testing/simulation/sim_returns.hpp"
 
 namespace raftkit::testing {
 
@@ -74,6 +75,11 @@ void SimOwner::force(GroupId group) {
 SimReplica& SimOwner::replica_for(GroupId id, const NodeOptions& options) const {
   const SimGroup& group = host_.group(id);
   const auto stored = host_.log().member_of(id);
+  if (world_.returns != nullptr) {
+    SimReplica& replica = host_.replica_of(host_.group(id), stored.value_or(options.self.id));
+    if (!stored) replica.stored_state() = {};
+    return replica;
+  }
   if (!stored && !options.join) return host_.founder_of(group);
   const NodeId member = stored.value_or(options.self.id);
   const SimGroup& real = world_.groups.at(id);
@@ -93,7 +99,7 @@ SimReplica& SimOwner::replica_for(GroupId id, const NodeOptions& options) const 
 
 /// The options stay as the host has chosen them where they concern the member's identity.
 void SimOwner::tune(GroupId group, NodeOptions& options) {
-  if (world_.options.placed && options.bootstrap != nullptr)
+  if (world_.options.placed && world_.returns == nullptr && options.bootstrap != nullptr)
     world_.guarded([&] { world_.found(world_.group(group), options.bootstrap); });
   SimReplica& replica = replica_for(group, options);
   if (host_.is_impostor() && &replica.host() != &host_)
@@ -117,6 +123,7 @@ void SimOwner::tune(GroupId group, NodeOptions& options) {
 
 void SimOwner::check_erasure(const ReplicaId& replica) const {
   if (host_.log().member_of(replica.group) != replica.member) return;
+  if (world_.returns != nullptr) return world_.returns->check_erasure(host_, replica);
   const SimGroup& group =
       host_.is_impostor() ? world_.group(replica.group) : host_.group(replica.group);
   require(!group.membership().contains(replica.member),

@@ -18,12 +18,13 @@ class SimOwner {
   SimOwner(SimWorld& world, SimHost& host, runtime::GroupManager& manager);
 
   void look_after(const SimGroup& group);
+  /// Does nothing while an earlier order for the group is open.
+  void order_start(GroupId group, ReplicaOptions options);
   /// Forces a new group from this host's replica, which gets a history of its own.
   void force(GroupId group);
   void check_erasure(const ReplicaId& replica) const;
 
  private:
-  void order_start(GroupId group, ReplicaOptions options);
   void tune(GroupId group, NodeOptions& options);
   [[nodiscard]] SimReplica& replica_for(GroupId id, const NodeOptions& options) const;
 

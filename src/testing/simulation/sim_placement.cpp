@@ -6,6 +6,7 @@
 
 #include "core/quorum.hpp"
 #include "testing/simulation/sim_progress.hpp"
+#include "testing/simulation/sim_returns.hpp"
 
 namespace raftkit::testing {
 
@@ -32,8 +33,10 @@ placement::Setup SimPlacement::setup_of(const SimHost& host) const {
   placement::Setup setup{settings.placement, {}};
   (settings.are_zones_machines ? setup.options.machine : setup.options.zone) =
       "zone " + std::to_string(host.zone);
-  setup.set_aside = [](runtime::Group&, detail::Completion<Result<std::string>>) {
-    fail("placement: a replica is set aside without a recovery");
+  setup.set_aside = [&world = world_, &host](runtime::Group& group, auto done) {
+    require(world.returns != nullptr, "placement: a replica is set aside without a recovery");
+    world.returns->on_set_aside(host, {group.id(), group.replica().member()});
+    done(std::string());
   };
   for (const auto& [id, other] : world_.hosts) {
     if (host.id().value > settings.founders) {

@@ -21,6 +21,12 @@ void SimReplica::check_state(Index index) const {
 }
 
 void SimReplica::on_recovered(runtime::Group& group, const driver::Recovered& recovered) {
+  // A founder with a generation derives its member ID after its options were chosen.
+  if (world_.returns != nullptr && host_.log().member_of(group_->id) != id_) {
+    id_ = host_.log().member_of(group_->id).value();
+    group_->replicas.emplace(id_, this);
+    checks().added(id_, group_->first);
+  }
   const NodeOptions& options = host_.options().node;
   if (promise_) bound_until_ = {};  // A newer promise is committed.
   const milliseconds promise = promise_.value_or(milliseconds(0));
@@ -53,7 +59,8 @@ void SimReplica::note_newcomers(const PersistBatch& batch) {
     for (const auto& [operation, member, must_be_member] : change.value().steps) {
       if (member.host == NodeId{0} || group_->replicas.contains(member.id)) continue;
       world_.hosts.at(member.host)->add_replica(*group_, member.id);
-      if (world_.placement != nullptr) world_.placement->check_move(*group_);
+      if (world_.placement != nullptr && world_.returns == nullptr)
+        world_.placement->check_move(*group_);
     }
   }
 }
@@ -326,7 +333,7 @@ void SimReplica::on_failed(const Error& error) {
   } else if (host_.is_impostor()) {
     world_.marks.hit("identity: another data directory refused");
   } else if (error == Errc::removed) {
-    checks().dismissed(id_);
+    if (world_.returns == nullptr) checks().dismissed(id_);
     is_dismissed_ = true;
     world_.marks.hit("membership: removed member stops");
   }

@@ -27,6 +27,7 @@ class SimHost;
 class SimImages;
 class SimPlacement;
 class SimReplica;
+class SimReturns;
 struct SimBackup;
 
 /// Where a host stands. The hosts of the third site run only witnesses, and the others none.
@@ -183,6 +184,7 @@ class SimWorld {
   /// members.
   SimImages* images = nullptr;
   SimPlacement* placement = nullptr;  ///< with SimulationOptions::placed
+  SimReturns* returns = nullptr;      ///< It has taken over from `placement`, and has set `images`.
 
   bool is_level_held = options.previous_release && origin == nullptr;
   std::uint32_t previous_version = 0;  ///< of SimulationOptions::previous_release, once it has run

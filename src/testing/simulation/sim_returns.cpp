@@ -1,0 +1,406 @@
+#include "testing/simulation/sim_returns.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "core/quorum.hpp"
+#include "driver/peers/era.hpp"
+
+namespace raftkit::testing {
+
+namespace {
+
+/// After this time, every host has seen the result of a round of the coordinator.
+constexpr SimTime kRound = seconds(4);
+
+bool stores_groups(SimHost& host) {
+  return std::ranges::any_of(host.engine().hub().catalog().groups(),
+                             [](GroupId group) { return group != kHostListGroup; });
+}
+
+}  // namespace
+
+// --- what happens
+
+void SimReturns::run() {
+  world_.returns = this;
+  images_.switch_checks_off();
+  ++world_.path_faults;
+  for (auto& [id, group] : world_.groups) {
+    ++group.faults;
+    group.disturb();
+    if (id != kHostListGroup) known_[id] = std::make_shared<Known>();
+  }
+  for (const auto& [id, host] : world_.hosts) {
+    if (host->faults.is_lost) continue;
+    host->log().files().set_size(std::uint64_t{1} << 30);
+    hosts_.push_back(host.get());
+  }
+  require_service();
+
+  constexpr std::array episodes = {&SimReturns::return_empty,
+                                   &SimReturns::return_to_image,
+                                   &SimReturns::return_after_recovery,
+                                   &SimReturns::return_from_earlier_cluster};
+  for (int each = 0; each < 2 && !world_.is_cut_short(); ++each) {
+    (this->*episodes.at(world_.random.below(episodes.size())))();
+    settle();
+  }
+  if (known_.size() > 1 && chance(world_.random, 30)) remove_group();
+}
+
+/// After a power failure, it may be the first host to start.
+void SimReturns::return_empty() {
+  SimHost* const victim = choose_victim();
+  if (victim == nullptr) return;
+  world_.trace.note("return empty", victim->id());
+  world_.marks.hit("returns: empty");
+  if (chance(world_.random, 50)) {
+    switch_off(*victim);
+    wipe(*victim);
+    pass(milliseconds(world_.random.below(25'000)));
+    return switch_on(*victim);
+  }
+  for (SimHost* host : hosts_)
+    switch_off(*host);
+  wipe(*victim);
+  strangers_.insert(victim);
+  switch_on(*victim);
+  pass(seconds(20));
+  if (!victim->is_up() || !stores_groups(*victim)) strangers_.clear();
+  // The first of the others has no quorum, and so asks whether it is still a member.
+  SimTime pause = seconds(25);
+  for (SimHost* host : hosts_) {
+    if (host == victim) continue;
+    switch_on(*host);
+    pass(std::exchange(pause, {}));
+  }
+  if (strangers_.empty()) return;
+  world_.marks.hit("returns: a twin is founded");
+  require_service();
+  pass(kRound);
+  require(victim->placement().status().waiting.size() == 1 || world_.is_cut_short(),
+          "returns: a twin keeps serving beside its cluster");
+  replace_stranger(*victim);
+}
+
+/// A retirement moves replicas, so that the image has some that are removed, and lacks others.
+void SimReturns::return_to_image() {
+  SimHost* const victim = choose_victim();
+  if (victim == nullptr) return;
+  switch_off(*victim);
+  const SimHost::Image image = victim->take_image();
+  switch_on(*victim);
+  for (const bool is_retired : {chance(world_.random, 50), false}) {
+    change({.retired = {{victim->id(), is_retired}}});
+    pass(seconds(8));
+  }
+  settle();
+  const auto can_spare = [&](const auto& each) {
+    const SimReplica* leader = leader_of(each.first);
+    return leader != nullptr && leader->driver().membership()->voters.size() > 2;
+  };
+  if (!std::ranges::all_of(world_.groups, can_spare)) return;
+  world_.trace.note("return to image", victim->id());
+  world_.marks.hit("returns: to an old image");
+  switch_off(*victim);
+  victim->restore(image);
+  // Until it has met the others, it knows no more than the image.
+  informed_at_[victim] = world_.now() + kRound;
+  switch_on(*victim);
+}
+
+void SimReturns::return_after_recovery() {
+  std::vector<SimHost*> lost = hosts_;
+  std::vector<SimHost*> survivors;
+  for (std::uint32_t count = 1 + world_.random.below(2); count > 0 && lost.size() > 1; --count) {
+    survivors.push_back(any_of(world_.random, lost));
+    std::erase(lost, survivors.back());
+  }
+  if (survivors.empty()) return;
+  world_.trace.note("return after recovery", survivors.front()->id(), survivors.size());
+  for (SimHost* host : lost)
+    switch_off(*host);
+  world_.run_for(kRound);
+  recover(survivors, kHostListGroup);
+  for (const auto& [group, known] : known_)
+    recover(survivors, group);
+  require_service();
+  pass(kRound + milliseconds(world_.random.below(20'000)));
+  for (SimHost* host : lost) {
+    informed_at_[host] = world_.now() + kRound;
+    switch_on(*host);
+  }
+  pass(2 * kRound);
+}
+
+/// Does what `raftkit-ctl recover` and `restore` do, if the group has no quorum.
+void SimReturns::recover(const std::vector<SimHost*>& survivors, GroupId group) {
+  const SimReplica* best = nullptr;
+  for (const SimHost* host : survivors) {
+    const SimReplica* own = host->find(group);
+    if (own != nullptr &&
+        (best == nullptr || own->driver().last_entry() > best->driver().last_entry()))
+      best = own;
+  }
+  const auto survives = [&](NodeId voter) {
+    const NodeId host = best->driver().membership()->find(voter)->host_id();
+    return std::ranges::count(survivors, host, &SimHost::id) > 0;
+  };
+  if (best != nullptr && core::is_quorum(*best->driver().membership(), survives)) return;
+  if (group != kHostListGroup) known_.at(group) = std::make_shared<Known>();
+  SimHost& host = best != nullptr ? best->host() : *survivors.front();
+  ReplicaOptions options{.force_new_group = true};
+  if (best == nullptr && group != kHostListGroup)
+    options = {.founders = {host.describe(host.id())}, .generation = world_.random.next() | 1U};
+  world_.marks.hit_if(best != nullptr, "returns: after a recovery");
+  world_.marks.hit_if(best == nullptr && group != kHostListGroup, "returns: after a restore");
+  world_.marks.hit_if(best == nullptr && group == kHostListGroup, "returns: the list is restored");
+  host.owner().order_start(group, std::move(options));
+}
+
+/// All hosts are wiped, and found a new cluster. One of them then gets its old disk back.
+void SimReturns::return_from_earlier_cluster() {
+  const auto is_lost_founder = [this](const auto& each) {
+    return each.second->faults.is_lost && each.first.value <= world_.settings.founders;
+  };
+  if (std::ranges::any_of(world_.hosts, is_lost_founder)) return;
+  std::map<const SimHost*, SimHost::Image> images;
+  for (SimHost* host : hosts_) {
+    switch_off(*host);
+    images.emplace(host, host->take_image());
+    wipe(*host);
+  }
+  placement::ListChange all;
+  for (auto& [group, known] : known_) {
+    known = std::make_shared<Known>();
+    all.added.try_emplace(group);
+  }
+  for (SimHost* host : hosts_)
+    switch_on(*host);
+  change(all);
+  settle();
+
+  SimHost* const victim = choose_victim();
+  if (victim == nullptr) return;
+  world_.trace.note("return from an earlier cluster", victim->id());
+  world_.marks.hit("returns: from an earlier cluster");
+  switch_off(*victim);
+  victim->restore(images.at(victim));
+  strangers_.insert(victim);
+  switch_on(*victim);
+  pass(seconds(25));
+  require_service();
+  replace_stranger(*victim);
+}
+
+void SimReturns::remove_group() {
+  const GroupId group = known_.rbegin()->first;
+  SimHost* const away = choose_victim();
+  if (away != nullptr) switch_off(*away);
+  known_.erase(group);
+  change({.removed = {group}});
+  pass(kRound);
+  if (away != nullptr) switch_on(*away);
+  await("a removed group stays on a host", [&] {
+    return std::ranges::none_of(
+        hosts_, [&](SimHost* host) { return host->log().member_of(group).has_value(); });
+  });
+  settle();
+  world_.marks.hit("returns: after the removal of a group");
+}
+
+// --- what the operator does
+
+void SimReturns::switch_off(SimHost& host) {
+  ++host.faults.down;
+  host.crash(SimNetwork::Farewell::close);
+}
+
+void SimReturns::wipe(SimHost& host) {
+  host.restore({StoreId{world_.random.next() | 1U}});
+}
+
+void SimReturns::change(const placement::ListChange& change) {
+  enum class Call : std::uint8_t { due, open, done };
+  const auto state = std::make_shared<Call>(Call::due);
+  await("the list of hosts takes no change", [&] {
+    SimHost* host = any_of(world_.random, hosts_);
+    if (*state == Call::due && is_trusted(*host)) {
+      *state = Call::open;
+      const auto done = [state](const Result<void>& outcome) {
+        *state = outcome ? Call::done : Call::due;
+      };
+      host->placement().change(change, {done, host->placement().executor()});
+    }
+    return *state == Call::done;
+  });
+}
+
+SimHost* SimReturns::choose_victim() {
+  SimHost* const victim =
+      chance(world_.random, 50) ? hosts_.front() : any_of(world_.random, hosts_);
+  const auto keeps_quorum = [&](const auto& each) {
+    const SimReplica* leader = leader_of(each.first);
+    if (leader == nullptr) return false;
+    const Membership& members = *leader->driver().membership();
+    return core::is_quorum(
+        members, [&](NodeId voter) { return members.find(voter)->host_id() != victim->id(); });
+  };
+  return std::ranges::all_of(world_.groups, keeps_quorum) ? victim : nullptr;
+}
+
+void SimReturns::replace_stranger(SimHost& host) {
+  switch_off(host);
+  wipe(host);
+  strangers_.clear();
+  switch_on(host);
+}
+
+// --- callers and checks
+
+void SimReturns::on_set_aside(const SimHost& host, const ReplicaId& replica) {
+  world_.marks.hit("returns: a replica is set aside");
+  set_aside_.emplace(&host, replica);
+}
+
+void SimReturns::check_erasure(SimHost& host, const ReplicaId& replica) const {
+  const GroupId group = replica.group;
+  if (set_aside_.contains({&host, replica}) || !known_.contains(group)) return;
+  const LoadedLog& stored = host.log().written_log(group);
+  const std::uint64_t era = driver::era_of(stored.hard_state.term);
+  const auto has_removed = [&](const SimHost* each) {
+    const SimReplica* other = each->find(replica.group);
+    return other != nullptr && strangers_.contains(each) == strangers_.contains(&host) &&
+           (driver::era_of(other->driver().term()) == era || stored.last == Index{0}) &&
+           !other->driver().membership()->contains(replica.member);
+  };
+  require(std::ranges::any_of(hosts_, has_removed),
+          "returns: host ",
+          host.id(),
+          " erases member ",
+          replica.member,
+          " of group ",
+          group.value,
+          ", which its own history has not removed");
+}
+
+bool SimReturns::is_trusted(const SimHost& host) const {
+  return host.is_responsive() && !strangers_.contains(&host) &&
+         (!informed_at_.contains(&host) || world_.now() >= informed_at_.at(&host));
+}
+
+void SimReturns::call(SimHost& host, GroupId group) {
+  const std::shared_ptr<Known> known = is_trusted(host) ? known_.at(group) : nullptr;
+  const bool is_new = known == nullptr || known->hashes.empty();
+  const auto done =
+      [this, known, group, id = host.id(), least = is_new ? 0 : known->hashes.rbegin()->first](
+          error_code failed, const ProposeResult& proposed) {
+        const auto value = decode_list_value(proposed.result);
+        if (failed || !value || !known_.contains(group) || known_.at(group) != known) return;
+        known->answered_at[id] = world_.now();
+        const bool is_unique = known->hashes.emplace(value->length, value->hash).second;
+        world_.guarded([&] {
+          require(is_unique && value->length > least,
+                  "returns: host ",
+                  id,
+                  " answers from another history of group ",
+                  group.value,
+                  world_.describe());
+        });
+      };
+  const Bytes command = ListCommand{kSpareList, world_.next_operation++}.encode(0);
+  host.placement().propose(
+      group, command, {world_.settings.session}, {done, host.placement().executor()});
+}
+
+void SimReturns::pass(SimTime time) {
+  for (const SimTime end = world_.now() + time; world_.now() < end && !world_.is_cut_short();
+       world_.run_for(milliseconds(100))) {
+    SimHost& host = *any_of(world_.random, hosts_);
+    const auto place = world_.random.below(static_cast<std::uint32_t>(known_.size()));
+    if (host.is_responsive()) call(host, std::next(known_.begin(), place)->first);
+  }
+}
+
+void SimReturns::await(const char* otherwise, const std::function<bool()>& is_done) {
+  const SimTime end = world_.now() + seconds(240);
+  for (; !world_.is_cut_short() && !is_done(); pass(milliseconds(100))) {
+    if (world_.now() < end) continue;
+    std::string reasons;
+    for (const SimHost* host : hosts_) {
+      if (!host->is_up()) continue;
+      for (const std::string& reason : host->placement().status().waiting)
+        reasons += "\n  host " + to_string(host->id()) + ": " + reason;
+    }
+    fail(std::string("returns: ") + otherwise + reasons + world_.describe());
+  }
+}
+
+void SimReturns::require_service() {
+  const SimTime began = world_.now();
+  await("a host does not serve a group that has a quorum", [&] {
+    bool is_done = true;
+    for (SimHost* host : hosts_) {
+      for (const auto& [group, known] : known_) {
+        if (host->faults.down > 0 || strangers_.contains(host) ||
+            known->answered_at[host->id()] > began)
+          continue;
+        is_done = false;
+        if (host->is_responsive() && chance(world_.random, 10)) call(*host, group);
+      }
+    }
+    return is_done;
+  });
+}
+
+const SimReplica* SimReturns::leader_of(GroupId group) const {
+  const SimReplica* found = nullptr;
+  for (const SimHost* host : hosts_) {
+    const SimReplica* own = strangers_.contains(host) ? nullptr : host->find(group);
+    if (own != nullptr && own->leads() &&
+        (found == nullptr || own->driver().term() > found->driver().term()))
+      found = own;
+  }
+  return found;
+}
+
+/// Each replica that a host stores must be a voter that follows the leader.
+bool SimReturns::is_whole(GroupId group) const {
+  const SimReplica* leader = leader_of(group);
+  if (leader == nullptr) return false;
+  const Membership& members = *leader->driver().membership();
+  std::size_t copies = 0;
+  for (SimHost* host : hosts_) {
+    if (!host->log().member_of(group)) continue;
+    const SimReplica* own = host->find(group);
+    if (own == nullptr || !members.is_voter(own->id()) || own->driver().probation().verdict() ||
+        own->driver().soft_state().leader != leader->id())
+      return false;
+    ++copies;
+  }
+  const std::size_t replicas = world_.settings.placement.replicas;
+  return copies == members.members.size() &&
+         (group == kHostListGroup ? copies >= std::min<std::size_t>(replicas, 3)
+                                  : copies == replicas);
+}
+
+void SimReturns::settle() {
+  SimTime busy_at = world_.now();
+  await("the cluster does not regain its replicas", [&] {
+    const auto is_idle = [](const SimHost* host) {
+      if (!host->is_up()) return false;
+      const ClusterStatus status = host->placement().status();
+      return status.waiting.empty() && status.moves.empty();
+    };
+    const auto is_group_whole = [this](const auto& each) { return is_whole(each.first); };
+    if (!std::ranges::all_of(hosts_, is_idle) || !std::ranges::all_of(known_, is_group_whole) ||
+        !is_whole(kHostListGroup))
+      busy_at = world_.now();
+    return world_.now() > busy_at + kRound;
+  });
+  require_service();
+}
+
+}  // namespace raftkit::testing
