@@ -11,7 +11,7 @@ set(RAFTKIT_LANE_quick
 set(RAFTKIT_LONG_PARTS simulations faults upgrade packages seeds clusters older ways)
 set(RAFTKIT_PART_simulations "property/.*_fresh")
 set(RAFTKIT_PART_faults "cluster/(faults_long|witness_under_faults_3|placed_faults|kubernetes|.*_quarter)")
-set(RAFTKIT_PART_upgrade "cluster/(mixed_versions|released_data)_${RAFTKIT_PREVIOUS_VERSION}" "cluster/verdicts_after_upgrade")
+set(RAFTKIT_PART_upgrade "cluster/(mixed_versions|released_data)_${RAFTKIT_PREVIOUS_VERSION}" "cluster/(verdicts_after|placed)_upgrade")
 set(RAFTKIT_PART_packages "package/(containers|on_bare_debian|examples_of_0.[1-5].0|outside_(queue|sqlite|metastore|respkv|workq))")
 set(RAFTKIT_PART_seeds "property/(.*_model_large|.*_many.*)")
 set(RAFTKIT_PART_clusters

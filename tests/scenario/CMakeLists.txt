@@ -104,6 +104,9 @@ if(TARGET word-count)
   raftkit_test(cluster/placed_faults TIMEOUT 900
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/placed_faults.py --program $<TARGET_FILE:sharded-word-count>
             --directory ${CMAKE_CURRENT_BINARY_DIR}/placed_faults.data)
+  raftkit_test(cluster/placed_upgrade TIMEOUT 900 NEEDS released_${RAFTKIT_PREVIOUS_VERSION} raftkit-ctl raftkit-inspect
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/placed_upgrade.py --program $<TARGET_FILE:sharded-word-count>
+            --older ${RAFTKIT_PREVIOUS_COMMIT} --directory ${CMAKE_CURRENT_BINARY_DIR}/placed_upgrade.data)
 endif()
 if(TARGET grpc_member)
   scenario(grpc_members 120 NEEDS grpc_member)

@@ -25,6 +25,7 @@ from harness.shards_machines import HOSTS, Machines, demo
 
 WORDS = [f"word{number}" for number in range(64)]
 REPLICAS = 16 * 3
+FLAGS = [*shards_faults.FLAGS, "--election-timeout=500"]
 # The example has no handler for SIGTERM.
 FAULTS = [fault for fault in shards_faults.FAULTS if fault is not shards_faults.terminate]
 
@@ -131,6 +132,14 @@ def is_even(status: str) -> bool:
     return shares == [REPLICAS // len(HOSTS)] * len(HOSTS)
 
 
+def check_end(cluster: WordMachines, load: Load) -> None:
+    wait_until("the replicas are spread evenly", lambda: is_even(cluster.ask(0, "/status") or ""), demo.STEP_SECONDS)
+    for word, host in itertools.product(WORDS, HOSTS):
+        if load.call(host, word, False) is None:
+            raise demo.Failed(f"host {host} cannot read {word}: {dict(load.errors)}")
+    check_history(load)
+
+
 def run(cluster: WordMachines, options: argparse.Namespace) -> None:
     cluster.set_up()
     *founders, newcomer = HOSTS
@@ -149,17 +158,12 @@ def run(cluster: WordMachines, options: argparse.Namespace) -> None:
             load.await_answers([other for other in HOSTS if other != host and has_quorum])
         load.await_answers(list(HOSTS))
     load.stop()
-    wait_until("the replicas are spread evenly", lambda: is_even(cluster.ask(0, "/status") or ""), demo.STEP_SECONDS)
-    for word, host in itertools.product(WORDS, HOSTS):
-        if load.call(host, word, False) is None:
-            raise demo.Failed(f"host {host} cannot read {word}: {dict(load.errors)}")
-    check_history(load)
+    check_end(cluster, load)
 
 
 def main() -> int:
     options, flags = shards_faults.parse_flags(argparse.ArgumentParser(description=__doc__.splitlines()[0]))
-    cluster = WordMachines(options.program, options.directory.resolve(), 7100,
-                           [*shards_faults.FLAGS, "--election-timeout=500", *flags])
+    cluster = WordMachines(options.program, options.directory.resolve(), 7100, [*FLAGS, *flags])
     return shards_faults.judge(cluster, lambda: run(cluster, options))
 
 
