@@ -195,8 +195,8 @@ struct NodeOptions {
   /// can be lost. Set it for one start only.
   bool withdraw_verdict = false;
   /// A member that gets a verdict keeps running, and waits until the others accept it, as it would
-  /// after a restart. It then reports NodeStatus::has_verdict instead of a failure. A host that
-  /// restarts its replicas, as one with a placement does, sets this for them.
+  /// after a restart. It then reports NodeStatus::has_verdict instead of a failure. A host with a
+  /// placement sets this for its replicas.
   bool wait_with_verdict = false;
 
   /// Checks the options, and changes none.

@@ -346,6 +346,24 @@ Result<void> begin_after(LogStorage& log, GroupId group, const SnapshotMeta& sna
   return log.write({&batch, 1});
 }
 
+/// A mark is its term's first entry, or follows an empty one.
+std::optional<core::Mark> committed_mark(LogStorage& log, GroupId group, const LoadedLog& loaded) {
+  const Index commit = std::min(loaded.hard_state.commit, loaded.last);
+  auto mark = core::mark_at(loaded.snapshot.membership->lineage, loaded.snapshot.last.index);
+  Index first;
+  for (const TermRun& run : loaded.terms) {
+    if (run.first <= commit) first = run.first;
+  }
+  if (first <= loaded.snapshot.last.index) return mark;
+  // The start reports an entry that cannot be read.
+  static_cast<void>(
+      for_each_entry(log, group, first, std::min(first + 1, commit), [&](const Entry& entry) {
+        if (const auto found = core::mark_of(entry)) mark = found;
+        return Result<void>();
+      }));
+  return mark;
+}
+
 }  // namespace
 
 std::optional<Term> term_of(const LoadedLog& loaded, Index index) {
@@ -548,7 +566,8 @@ Result<StoredMember> describe_stored(LogStorage& log, GroupId group, NodeId memb
   if (!loaded) return loaded.error();
   if (!*loaded) return Error(Errc::not_found, "the log was never written");
   const Membership& first = *(*loaded)->snapshot.membership;
-  StoredMember stored{(*loaded)->hard_state, first.founding_digest, {}, (*loaded)->snapshot};
+  StoredMember stored{
+      (*loaded)->hard_state, first.founding_digest, {}, committed_mark(log, group, **loaded)};
   if (first.is_voter(member)) {
     stored.is_witness = first.is_witness(member);
     return stored;

@@ -7,6 +7,7 @@
 #include "raftkit/snapshot.hpp"
 #include "raftkit/state_machine.hpp"
 
+#include "core/lineage.hpp"
 #include "core/witness_role.hpp"
 #include "driver/recovered.hpp"
 #include "driver/reports/data_loss.hpp"
@@ -100,7 +101,7 @@ struct StoredMember {
   std::uint64_t founding_digest = 0;
   std::optional<bool>
       is_witness;  ///< empty: it has joined, and has not received its membership yet
-  SnapshotMeta snapshot = {};
+  std::optional<core::Mark> mark = {};  ///< the last committed one
 };
 /// Errors: those of the log · not_found.
 [[nodiscard]] Result<StoredMember> describe_stored(LogStorage& log, GroupId group, NodeId member);

@@ -138,7 +138,7 @@ LedGroup Agent::describe(hub::HostedReplica& leader, HostReport& report) const {
         led.members.emplace_back(SeenMember{host, members.is_voter(member.id), member.is_witness});
     seen.has_run = member.store != StoreId{0};
     seen.works = is_there && seen.has_run && health.works() && !is_full;
-    seen.is_broken = !is_there || health.is_hopeless() ||
+    seen.is_broken = !is_there || health.is_hopeless() || health.error == Errc::history_mismatch ||
                      (!seen.is_voter && (is_full || health.error == Errc::out_of_space));
     for (const Member& source : members.members) {
       if (!seen.is_voter &&

@@ -23,7 +23,7 @@ void Coordinator::poll() {
   const HostListPtr list = site_.shared_list();
   if (list->hosts.empty()) {
     ListChange first{{site_.self()}};
-    first.origin = site_.origin() != 0 ? site_.origin() : site_.draw_number() | 1U;
+    first.origin = site_.origin() != 0 ? site_.origin() : new_origin_;
     for (const Member& each : site_.setup().founding_hosts)
       first.described.push_back({{.id = each.id, .peer_urls = each.peer_urls}});
     return commit(first);
@@ -74,7 +74,7 @@ void Coordinator::decide() {
   Plan next = make_plan(*planned_for_, survey_, site_.rules());
   for (const auto& [group, host] : next.failed_targets)
     survey_.hosts.at(host).failed_at[group] = site_.now();
-  if (next.needs_origin) next.change.origin = site_.draw_number() | 1U;
+  if (next.needs_origin) next.change.origin = new_origin_;
   log_news(next);
   plan_ = std::move(next);
   commit(plan_.change);

@@ -23,6 +23,8 @@ class Coordinator : public std::enable_shared_from_this<Coordinator> {
 
   Site& site_;
   const Term term_;
+  // A proposal that has timed out may still be committed, so a second one must be the same.
+  const std::uint64_t new_origin_ = site_.draw_number() | 1U;
   Survey survey_;
   Plan plan_;
   HostListPtr planned_for_;

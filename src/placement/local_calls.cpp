@@ -44,7 +44,7 @@ std::shared_ptr<runtime::Group> LocalCalls::usable(GroupId id) const {
   const hub::HostedReplica* replica = group == nullptr ? nullptr : group->replica().hosted();
   if (replica == nullptr) return nullptr;
   const driver::Driver& own = replica->driver();
-  const bool serves = !own.is_witness() && own.is_sound() &&
+  const bool serves = !own.is_witness() && own.is_sound() && !own.probation().verdict() &&
                       own.membership()->is_voter(replica->member()) &&
                       replica->has_quorum(hub::HostedReplica::Self::included);
   return serves ? group : nullptr;

@@ -89,10 +89,12 @@ struct Overview {
   std::vector<Order> moves = {};
   std::vector<std::string> waiting = {};
   std::vector<NodeId> with_other_groups =
-      {};  ///< hosts with replicas of groups that are not listed
+      {};                        ///< hosts with replicas of groups that are not listed
+  bool has_older_hosts = false;  ///< of raftkit 0.6.0
 
   static auto fields(auto& self) {
-    return std::tie(self.leaders, self.moves, self.waiting, self.with_other_groups);
+    return std::tie(
+        self.leaders, self.moves, self.waiting, self.with_other_groups, self.has_older_hosts);
   }
 };
 

@@ -22,6 +22,11 @@ std::string_view refusal_for(Site::Standing standing) {
       return "this host has founded a second cluster, and the first knows it with another data "
              "directory; keep this directory if it has taken writes, and start with the original "
              "or an empty one";
+    case Site::Standing::contested:
+      return "a host of another cluster calls this lone founder, which may have founded a second "
+             "cluster without its volume; if so, keep this directory and start with the original "
+             "or "
+             "an empty one, and otherwise stop the host that the log names as foreign";
     case Site::Standing::member:
       break;
   }
@@ -65,6 +70,7 @@ void Placement::prepare(HostParts& parts) {
     return make(group, is_first_start);
   };
   parts.tune_group = [tune = parts.tune_group](GroupId group, NodeOptions& node) {
+    node.wait_with_verdict = true;
     if (group != kHostListGroup && tune) tune(group, node);
     node.promote_learners = false;  // A learner is the record of a move.
     if (group != kHostListGroup) return;
@@ -189,6 +195,7 @@ Result<Bytes> Placement::on_poll(const Bytes& request) {
   polled_at_ = site_.now();
   site_.adopt(poll->list);
   site_.judge(poll->store);  // The list of a twin may have a higher version.
+  has_older_hosts_ = !poll->list_version || poll->overview.has_older_hosts;
   for (const Order& order : poll->orders) {
     if (!site_.is_impostor()) agent_.carry_out(order);
   }
@@ -247,7 +254,7 @@ void Placement::query(GroupId group,
 }
 
 void Placement::change(const ListChange& change, detail::Completion<Result<void>> done) {
-  if (!change.removed.empty() && lacks_origin()) {
+  if (!change.removed.empty() && has_older_hosts_) {
     return done(Error(Errc::not_supported,
                       "groups can be removed only when all hosts run raftkit 0.7.0 or later"));
   }
@@ -322,11 +329,6 @@ void Placement::publish(const Overview& overview) {
   const std::lock_guard lock(mutex_);
   shown_list_ = site_.shared_list();
   shown_ = refusal.empty() ? overview : Overview{.waiting = {std::string(refusal)}};
-}
-
-bool Placement::lacks_origin() const {
-  const std::lock_guard lock(mutex_);
-  return shown_list_->is_begun && shown_list_->origin == 0;
 }
 
 ClusterStatus Placement::status() const {

@@ -1,6 +1,7 @@
 // One host's part in a cluster that looks after itself.
 #pragma once
 
+#include <atomic>
 #include <mutex>
 
 #include "placement/agent.hpp"
@@ -65,8 +66,6 @@ class Placement final : public runtime::HostLayer {
   void seek_list();
   void enlist();
   void publish(const Overview& overview);
-  /// Returns whether the cluster is known to have no origin yet. Any thread.
-  [[nodiscard]] bool lacks_origin() const;
 
   Site site_;
   Agent agent_{site_};
@@ -81,6 +80,7 @@ class Placement final : public runtime::HostLayer {
   bool is_enlisting_ = false;
   bool has_listened_ = false;
   Site::Standing logged_standing_ = Site::Standing::member;
+  std::atomic<bool> has_older_hosts_ = false;  // as of the last poll; any thread reads it
 
   mutable std::mutex mutex_;  // guards what follows: written by the strand, read by any thread
   HostListPtr shown_list_ = site_.shared_list();

@@ -124,6 +124,7 @@ bool Planner::is_among_founders(NodeId host) const {
 void Planner::review_report(NodeId id, const ListedHost& listed, const HostReport& report) {
   const ListedHost& given = report.self;
   plan_.overview.leaders[id] = 0;
+  if (report.replicas == 0) plan_.overview.has_older_hosts = true;
   if (!std::ranges::all_of(report.stored,
                            [this](GroupId each) { return survey_.groups.contains(each); })) {
     plan_.overview.with_other_groups.push_back(id);

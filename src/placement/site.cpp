@@ -46,8 +46,7 @@ void Site::tick() {
   if (now_ % timeout_ticks() == 0 && origin() != catalog().origin()) store_origin(origin());
   // A lone founder has started without its volume while the others were down. Several hosts could
   // as well be a new cluster that meets a leftover of an earlier one, so they only raise the alert.
-  if (self_.is_founder && list_->hosts.size() == 1 && links().foreign_caller())
-    standing_ = Standing::twin;
+  is_contested_ = self_.is_founder && list_->hosts.size() == 1 && links().foreign_caller();
 }
 
 /// Hosts 2 and 3 were lost, and host 1 was recovered. When they return, they are a quorum of the
@@ -85,7 +84,11 @@ void Site::adopt(const Result<Bytes>& encoded) {
     judge(is_suspect ? list->former_founders.at(id()).store : StoreId());
   }
   if (standing_ == Standing::twin) return;
-  if (origin() == 0 && list->origin != 0) store_origin(list->origin);
+  // During an upgrade, a twin may be the first to answer. Data belong to the list that has them.
+  const bool has_directory =
+      list->hosts.contains(id()) && list->hosts.at(id()).member.store == self_.member.store;
+  if (origin() == 0 && list->origin != 0 && (has_directory || !has_unclaimed_data()))
+    store_origin(list->origin);
   list_ = std::make_shared<const HostList>(*std::move(list));
   connect();
 }

@@ -35,6 +35,7 @@ class Site {
     member,
     replaced,  ///< The list has this host with another directory, until the coordinator mends that.
     twin,      ///< Its replicas are those of a second founding. That lasts until the host stops.
+    contested,  ///< It is its cluster's only host, and a foreign one calls it.
   };
 
   Site(runtime::GroupManager& host, Setup given);
@@ -69,8 +70,10 @@ class Site {
   /// Returns whether the other hosts have had their chance to tell this one of a recovery.
   [[nodiscard]] bool is_informed() const { return is_informed_; }
   [[nodiscard]] bool is_finished() const { return engine_.is_finished(); }
-  [[nodiscard]] Standing standing() const { return standing_; }
-  [[nodiscard]] bool is_impostor() const { return standing_ != Standing::member; }
+  [[nodiscard]] Standing standing() const {
+    return is_contested_ ? Standing::contested : standing_;
+  }
+  [[nodiscard]] bool is_impostor() const { return standing() != Standing::member; }
   /// The cluster has this host with the directory `listed`, or with none if that is 0.
   void judge(StoreId listed);
   /// Returns the random ID of the cluster from which this host has first had a list, or 0.
@@ -148,6 +151,7 @@ class Site {
   std::uint64_t now_ = 0;
   bool is_stopping_ = false;
   Standing standing_ = Standing::member;
+  bool is_contested_ = false;
   bool is_informed_ = false;
   std::map<NodeId, bool> has_answered_;  // of the hosts that were asked since the start
   HostListPtr list_ = std::make_shared<const HostList>();

@@ -22,8 +22,9 @@ void Sweeper::review() {
     const bool is_removed = reviewed_->is_removed(group);
     if (is_removed || site_.is_impostor() || reviewed_->history_of(group).era > 0)
       suspects_.insert(group);
-    // A list without an origin could be that of a second founding.
-    if (is_removed && reviewed_->origin != 0 && !resting_until_.contains(group))
+    // Without the origin, the list could be that of a second founding.
+    if (is_removed && site_.origin() != 0 && reviewed_->origin == site_.origin() &&
+        !resting_until_.contains(group))
       erase(group, site_.catalog().member_of(group).value(), "its group is removed");
   }
 
@@ -92,7 +93,7 @@ void Sweeper::erase(GroupId group, NodeId member, std::string_view reason) {
                   "replica_erased",
                   "erasing a replica, because " + std::string(reason),
                   {{"group", std::to_string(group.value)}, {"told_by", "the list of hosts"}});
-  site_.order(group, {.only_if_stored = member});
+  site_.order(group, {.only_if_stored = member, .only_if_idle = true});
 }
 
 }  // namespace raftkit::placement

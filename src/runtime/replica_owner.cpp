@@ -14,12 +14,10 @@ namespace raftkit::runtime {
 
 namespace {
 
-/// `members` must be as of `applied` or later.
-void add_mark(hub::Notice& inquiry, const MembershipPtr& members, Index applied) {
-  const auto mark = members == nullptr ? std::nullopt : core::mark_at(members->lineage, applied);
+void add_mark(hub::Notice& inquiry, const std::optional<core::Mark>& mark, Index in_force_at) {
   if (!mark) return;
   inquiry.mark = mark->number;
-  inquiry.marked_index = applied;
+  inquiry.marked_index = std::max(mark->entry.index, in_force_at);
 }
 
 }  // namespace
@@ -60,6 +58,7 @@ bool ReplicaOwner::is_removed(GroupId group) const {
 
 void ReplicaOwner::add(GroupId group, Order order) {
   if (engine_.is_finished()) return order.done(Error(Errc::stopped, "the host has stopped"));
+  if (order.only_if_idle && slots_.contains(group) && !slots_.at(group).orders.empty()) return;
   if (order.start && order.start->seed) slots_[group].seeded_generation = order.start->generation;
   slots_[group].orders.push_back(std::move(order));
   advance(group);
@@ -174,7 +173,6 @@ Result<void> ReplicaOwner::prepare(GroupId group, Preparation& start, Replica& r
                    given.level};
   NodeOptions& node = start.options.node;
   node.promote_learners = false;
-  node.wait_with_verdict = manager_.options().restart_pause.count() > 0;
   std::optional<bool> is_witness;
   if (given.added) {
     node.join = true;
@@ -363,7 +361,7 @@ void ReplicaOwner::doubt(const ReplicaId& replica, const driver::StoredMember& k
       state.commit,
       {},
       known.founding_digest};
-  add_mark(doubts_.at(replica.group).inquiry, known.snapshot.membership, known.snapshot.last.index);
+  add_mark(doubts_.at(replica.group).inquiry, known.mark, {});
 }
 
 void ReplicaOwner::on_status(const NodeStatus& status) {
@@ -372,16 +370,22 @@ void ReplicaOwner::on_status(const NodeStatus& status) {
     return;
   }
   doubt(status);
-  if (status.failure && *status.failure == Errc::removed)
+  if (!status.failure || *status.failure != Errc::removed) return;
+  // A replica that still lists itself was only refused, perhaps by members that have returned to
+  // older images. It asks for proof, which groups of 0.3.0 cannot give.
+  if (status.membership->contains(status.id) && status.membership->founding_digest != 0) {
+    doubts_.at(status.group).since = 0;
+  } else {
     erase_removed({status.group, status.id}, {});
+  }
 }
 
 void ReplicaOwner::doubt(const NodeStatus& status) {
   doubt({status.group, status.id},
-        {{status.term, {}, status.commit},
-         status.membership->founding_digest,
-         {},
-         {{{}, status.applied}, status.membership}});
+        {{status.term, {}, status.commit}, status.membership->founding_digest, {}});
+  add_mark(doubts_.at(status.group).inquiry,
+           core::mark_at(status.membership->lineage, status.applied),
+           status.applied);
 }
 
 void ReplicaOwner::erase_removed(const ReplicaId& replica, std::optional<NodeId> on_word_of) {
@@ -458,7 +462,9 @@ void ReplicaOwner::tick() {
     doubt.since = now_;
     if (const auto running = engine_.find(group)) {  // It may have replayed its log since.
       const driver::Driver& own = running->replica().driver();
-      add_mark(doubt.inquiry, own.membership(), own.applied_index());
+      add_mark(doubt.inquiry,
+               core::mark_at(own.membership()->lineage, own.applied_index()),
+               own.applied_index());
     }
     engine_.hub().inquire(doubt.inquiry);
   }

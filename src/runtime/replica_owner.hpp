@@ -29,7 +29,8 @@ class ReplicaOwner {
     std::optional<ReplicaOptions> start = {};  ///< empty: erase
     detail::Completion<Result<void>> done = {};
     std::optional<NodeId> only_if_stored =
-        {};  ///< the order is void unless this member is the stored one
+        {};                     ///< the order is void unless this member is the stored one
+    bool only_if_idle = false;  ///< or if the group has another order
   };
 
   ReplicaOwner(GroupManager& manager, Engine& engine, const HostParts& parts)

@@ -53,6 +53,8 @@ UNIT = {
     "src/driver/": ["driver", "hub", "runtime"],
     "src/hub/": ["hub", "host"],
     "src/runtime/": ["runtime", "host"],
+    "src/placement/": ["service"],
+    "src/control/": ["service"],
     "src/storage/": ["storage", "shared_log", "testing"],  # The last one runs the conformance suites.
     "src/assembly/": ["assembly", "runtime", "backup", "guards"],
     "src/sessions/": ["sessions"],
@@ -63,7 +65,7 @@ UNIT = {
     "examples/kvstore/": ["kvstore", "kvstore_rpc", "kvstore_server"],
 }
 # Repairs and witnesses span layers. Their tests run first if the mutant's Expect line begins with one of these patterns.
-UNIT_OF_FEATURE = {"Repair": ["guards"], r"(SITE|P)\d": ["witness"]}
+UNIT_OF_FEATURE = {"Repair": ["guards"], r"(SITE|P)\d": ["witness"], r"R\d|Guard": ["service"]}
 ALL_UNIT = sorted({folder for folders in [*UNIT.values(), *UNIT_OF_FEATURE.values()] for folder in folders})
 PROGRAM_OF = {folder: f"unit_{program}"
               for program, folders in re.findall(r"^unit_program\((\w+) FOLDERS ([a-z_ ]+)", (ROOT / "tests/unit/CMakeLists.txt").read_text(),
@@ -335,6 +337,8 @@ def layouts_for(patch):
         return [SITES, HOSTS]
     if re.match(r"O\d", expected):
         return [["--owned"]]
+    if re.match(r"R\d|Guard", expected):
+        return [["--placed"]]
     if re.match(r"U\d", expected):
         return [["--unequal"], ["--unequal", "--owned"], ["--unequal", "--damage"], ["--unequal", "--groups"]]
     if expected.startswith("Repair"):

@@ -220,6 +220,40 @@ TEST_CASE("A replica keeps its data while it is a member, or belongs to another 
   CHECK((hosts.host(3)->is_stored(kGroup) && hosts.at(3) == nullptr && hosts.gets_data(1)));
 }
 
+TEST_CASE("Members that have returned to an older state get no replica erased", "[host][owned]") {
+  Owners hosts;
+  REQUIRE((hosts.moves(1, 3, Hosts::member(4)) && hosts.gets_data(4)));
+  for (const std::uint64_t id : {1U, 2U, 4U}) {
+    hosts.stop_host(id);
+    hosts.host(id).reset();
+  }
+  for (const std::uint64_t id : {1U, 2U}) {
+    hosts.disk(id).log = storage::make_memory_log_storage();
+    hosts.create(id);
+    REQUIRE_FALSE(hosts.start_owned(id, {{Hosts::member(1), Hosts::member(2), Hosts::member(3)}}));
+  }
+  hosts.await([&] { return hosts.takes_part(1); });
+  for (int each = 0; each < 30; ++each) {
+    const Reply<ProposeResult> written;
+    hosts.at(1)->async_propose(Bytes::copy_of("b"), written);
+    hosts.await(written);
+  }
+  const bool starts = GENERATE(true, false);
+  hosts.factory = [starts](GroupId group, bool) -> Result<std::unique_ptr<StateMachine>> {
+    if (group == kGroup && !starts) return Errc::io_error;
+    return std::make_unique<TextMachine>();
+  };
+
+  hosts.create(4);
+  // Another group keeps the hosts connected.
+  for (const std::uint64_t id : {1U, 4U})
+    hosts.host(id)->async_start_replica(
+        GroupId{8}, {{Hosts::member(1), Hosts::member(4)}}, Reply<>());
+  hosts.pass_ticks(200);
+
+  CHECK(hosts.host(4)->is_stored(kGroup));
+}
+
 TEST_CASE("A move that makes no sense is refused, and keeps the voters", "[host][owned]") {
   Owners hosts;
   hosts.stop_host(6);

@@ -289,7 +289,7 @@ TEST_CASE("A lone founder that has founded a twin harms no host, and stops servi
     count_to(twin, count);
 
   cluster.add(1);
-  await_reason(twin, "has founded a second cluster");
+  await_reason(twin, "calls this lone founder");
 
   CHECK(error_of(twin.query({})) == Errc::store_mismatch);
   count_to(cluster.add(2), 2);
