@@ -6,6 +6,17 @@
 
 namespace raftkit::placement {
 
+/// Without the origin, the list could be that of a second founding.
+bool may_erase(const HostList& list, GroupId group, std::uint64_t origin) {
+  return list.is_removed(group) && origin != 0 && list.origin == origin;
+}
+
+/// While the new history is down, the old replica may be needed for another recovery.
+bool has_successor(const ListedGroup& group, NodeId self, const std::set<NodeId>& reporting) {
+  return std::ranges::count(group.hosts, self) == 0 &&
+         std::ranges::any_of(group.hosts, [&](NodeId host) { return reporting.contains(host); });
+}
+
 void Sweeper::on_poll(const Overview& overview) {
   polled_at_ = site_.now();
   reporting_.clear();
@@ -19,12 +30,9 @@ void Sweeper::review() {
   suspects_.clear();
   std::erase_if(resting_until_, [this](const auto& each) { return each.second <= site_.now(); });
   for (const GroupId group : site_.catalog().groups()) {
-    const bool is_removed = reviewed_->is_removed(group);
-    if (is_removed || site_.is_impostor() || reviewed_->history_of(group).era > 0)
+    if (site_.is_impostor() || reviewed_->is_removed(group) || reviewed_->history_of(group).era > 0)
       suspects_.insert(group);
-    // Without the origin, the list could be that of a second founding.
-    if (is_removed && site_.origin() != 0 && reviewed_->origin == site_.origin() &&
-        !resting_until_.contains(group))
+    if (may_erase(*reviewed_, group, site_.origin()) && !resting_until_.contains(group))
       erase(group, site_.catalog().member_of(group).value(), "its group is removed");
   }
 
@@ -38,23 +46,17 @@ void Sweeper::review() {
 void Sweeper::tick() {
   constexpr std::size_t most_at_once = 4;  // Each takes a thread.
   if (reviewed_ != site_.shared_list() || site_.now() % site_.timeout_ticks() == 0) review();
+  if (site_.now() >= polled_at_ + 3 * site_.timeout_ticks()) reporting_.clear();
   std::set<GroupId> hidden;
   for (const GroupId id : suspects_) {
     const bool is_left_behind = site_.is_left_behind(id);
     if (is_left_behind || site_.is_impostor() || reviewed_->is_removed(id)) hidden.insert(id);
     if (is_left_behind && saving_.size() < most_at_once && !saving_.contains(id) &&
-        !resting_until_.contains(id) && has_successor(id))
+        !resting_until_.contains(id) &&
+        has_successor(reviewed_->groups.at(id), site_.id(), reporting_))
       set_aside(*site_.find(id));
   }
   if (hidden != hidden_) site_.hide(hidden_ = std::move(hidden));
-}
-
-/// While the new history is down, the old replica may be needed for another recovery.
-bool Sweeper::has_successor(GroupId group) const {
-  const std::vector<NodeId>& hosts = site_.list().groups.at(group).hosts;
-  return site_.now() < polled_at_ + 3 * site_.timeout_ticks() &&
-         std::ranges::count(hosts, site_.id()) == 0 &&
-         std::ranges::any_of(hosts, [this](NodeId host) { return reporting_.contains(host); });
 }
 
 /// The replica may hold the only copy of acknowledged writes.

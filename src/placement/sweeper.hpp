@@ -8,6 +8,13 @@
 
 namespace raftkit::placement {
 
+/// Returns whether a host with this origin may erase its replica because the group is removed.
+[[nodiscard]] bool may_erase(const HostList& list, GroupId group, std::uint64_t origin);
+/// Returns whether the listed history of a group runs on other hosts than `self`.
+[[nodiscard]] bool has_successor(const ListedGroup& group,
+                                 NodeId self,
+                                 const std::set<NodeId>& reporting);
+
 /// A replica that its own group has removed is not its concern: the host's owner erases that.
 /// Owner: the engine's strand.
 class Sweeper {
@@ -20,7 +27,6 @@ class Sweeper {
 
  private:
   void review();
-  [[nodiscard]] bool has_successor(GroupId group) const;
   void set_aside(runtime::Group& group);
   void erase(GroupId group, NodeId member, std::string_view reason);
 
@@ -28,7 +34,7 @@ class Sweeper {
   HostListPtr reviewed_;
   std::set<GroupId> suspects_;  // stored groups whose replicas may have to be hidden
   std::set<GroupId> hidden_;
-  std::set<NodeId> reporting_;  // as of the last poll
+  std::set<NodeId> reporting_;  // as of the last poll, unless that is old
   std::uint64_t polled_at_ = 0;
   std::set<GroupId> saving_;
   std::map<GroupId, std::uint64_t> resting_until_;  // after an attempt

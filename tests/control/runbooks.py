@@ -49,7 +49,7 @@ def main() -> None:
                 print("word", file=machines.process("h1").stdin, flush=True)
             counts += [machines.process(name).stdout.readline().strip() for name in (["h1"] if kind == "hosts" else started)]
         # The README's example counts once at each start. The restored and the recovered member both go on from 4.
-        assert counts == list("12345" if kind == "hosts" else "123455"), counts
+        assert counts == list("123456" if kind == "hosts" else "123455"), counts
 
 
 if __name__ == "__main__":

@@ -336,6 +336,35 @@ TEST_CASE("Hosts that a recovery has left behind set their replicas aside, and g
   CHECK(std::stoi(ask(lost.start(0, options), "a")) >= 3);
 }
 
+TEST_CASE("The commands that an old replica has not applied are set aside too") {
+  Cluster cluster(3);
+  found_three(cluster);
+  must(cluster[0].pause_placement());
+  cluster.stop(2);
+  HostLaunchOptions stubborn = cluster.placed(2);
+  stubborn.tune_group = [](GroupId, NodeOptions& node) { node.check_quorum = false; };
+  Service& last = cluster.start(2, stubborn);
+  wait_until([&] { return last.request_leadership().has_value(); });
+  cluster.stop(0);
+  cluster.stop(1);
+  const Index before = must(last.status()).last;
+  last.node()->async_propose(Bytes::copy_of("lost"), [](error_code, const ProposeResult&) {});
+  wait_until([&] { return must(last.status()).last > before; });
+  cluster.stop(2);
+  recover(cluster.add(0));
+
+  cluster.add(2);
+
+  wait_until([&] { return cluster[2].stored_groups().empty(); });
+  std::string commands;
+  for (const auto& each : std::filesystem::directory_iterator(aside_of(cluster, 2))) {
+    if (each.path().extension() == ".commands" &&
+        each.path().stem().string().starts_with("group-0-"))
+      std::getline(std::ifstream(each.path()), commands, '\0');
+  }
+  CHECK_THAT(commands, Catch::EndsWith(" 6c6f7374\n"));
+}
+
 TEST_CASE("A replica that cannot be set aside stays, serves nobody, and can be recovered") {
   Cluster cluster(3);
   found_three(cluster);

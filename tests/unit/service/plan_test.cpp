@@ -16,6 +16,8 @@
 
 #include "raftkit/host_types.hpp"
 
+#include "placement/sweeper.hpp"
+
 namespace raftkit::test::placement_plan {
 
 namespace {
@@ -303,6 +305,26 @@ TEST_CASE("Neither a late plan nor a host's options bring a removed group back",
 
   CHECK(list.is_removed(GroupId{1}));
   CHECK(make_plan(list, survey, rules()).change.placed.empty());
+}
+
+TEST_CASE("Only the cluster's own list makes a host erase a removed group", "[placement]") {
+  placement::HostList list = list_of({.voters = {{1}, {2}}});
+  list.apply({.removed = {GroupId{1}}});
+
+  CHECK(may_erase(list, GroupId{1}, kOrigin));
+  CHECK_FALSE(may_erase(list, GroupId{2}, kOrigin));
+  CHECK_FALSE(may_erase(list, GroupId{3}, kOrigin));
+  CHECK_FALSE(may_erase(list, GroupId{1}, kOrigin + 1));
+  list.origin = 0;
+  CHECK_FALSE(may_erase(list, GroupId{1}, 0));
+}
+
+TEST_CASE("An old replica is set aside only while its group runs on other hosts", "[placement]") {
+  const placement::ListedGroup group{.hosts = {NodeId{1}, NodeId{2}}};
+
+  CHECK(has_successor(group, NodeId{3}, {NodeId{2}}));
+  CHECK_FALSE(has_successor(group, NodeId{3}, {NodeId{3}, NodeId{4}}));
+  CHECK_FALSE(has_successor(group, NodeId{1}, {NodeId{2}}));
 }
 
 TEST_CASE("A list draws an origin only when no host can have one", "[placement]") {
