@@ -168,11 +168,13 @@ void Driver::tick() {
   const bool is_stretched = state.leader && now_ % reports_.timeout_factor() != 0;
   if (state.role == Role::leader || (may_campaign && !is_stretched)) node_.tick();
   retention_.tick();
+  // The quorum may need a follower that waits for this state. Nothing would come to be applied.
+  const bool awaits_capture = is_capturing_ && leads() && status().commit < status().last;
   handover_.tick({.now = now_,
                   .takes_requests = takes_requests(),
                   .is_stopping = life_.is_stopping(),
                   .is_log_full = is_log_full(),
-                  .is_applying = applied_ < dispatched_.last.index,
+                  .is_applying = applied_ < dispatched_.last.index || awaits_capture,
                   .has_witness = membership()->has_witness()},
                  writes_);
   if (!life_.is_over()) reports_.tick();

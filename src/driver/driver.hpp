@@ -102,6 +102,8 @@ class Driver final : public DriverState,
   void log_has_room();
   /// Meanwhile the node takes no commands. It hands over as with any stalled state machine.
   void set_state_full(bool is_full);
+  /// The state machine has been asked for a state to send, or has given it.
+  void set_capturing(bool is_capturing) { is_capturing_ = is_capturing; }
   void fetched(FetchId id, Result<std::vector<Entry>> entries);
   void applied(ApplyBatch batch, const Result<void>& outcome);
   void restored(const SnapshotMeta& snapshot, const Result<void>& outcome);
@@ -280,8 +282,9 @@ class Driver final : public DriverState,
   Index heard_commit_;
   std::uint64_t refuses_directory_until_ = 0;  // in ticks; so long a refusal shows as a difference
   bool is_dismissed_ = false;                  // The others have removed this member.
-  EntryId noticed_commit_;                     // from on_committed()
-  std::size_t newly_dispatched_bytes_ = 0;     // since the state machine last reported
+  bool is_capturing_ = false;
+  EntryId noticed_commit_;                  // from on_committed()
+  std::size_t newly_dispatched_bytes_ = 0;  // since the state machine last reported
 
   Strangers strangers_;
   Outgoing outgoing_;

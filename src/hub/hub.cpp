@@ -224,6 +224,7 @@ Index Hub::knows_up_to() const {
 }
 
 bool Hub::begin_transfer(GroupId group, NodeId host) {
+  if (Replica* replica = find(group)) replica->driver_->set_capturing(false);
   return context_.snapshots.begin(group, host);
 }
 

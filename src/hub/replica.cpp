@@ -173,6 +173,7 @@ void Replica::start_transfer(const SnapshotSlots::Wish& wish) {
   const SnapshotRequest newest{driver_->retention().offered()};
   Envelope request{group_, member(), wish.member, wish.term, newest};
   address_hosts(request);
+  driver_->set_capturing(true);
   ports_.open_snapshot(std::move(request), *current);
 }
 
