@@ -24,7 +24,7 @@ void StateStreams::open(GroupId id, Reply reply) {
   if (group == nullptr || node == nullptr) return reply(Errc::no_leader);
   if (streams_.size() >= most_streams) return reply(Errc::overloaded);
   const std::uint64_t number = site_.draw_number() | 1U;
-  streams_[number] = {.node = node, .reply = std::move(reply)};
+  streams_[number] = {.group = id, .node = node, .reply = std::move(reply)};
   ++jobs_;
   const auto captured = [this, number](error_code failed, std::unique_ptr<SnapshotSource> source) {
     if (failed || site_.is_finished()) return end_step(number, Error(failed));
@@ -67,8 +67,10 @@ void StateStreams::end_step(std::uint64_t id, const Result<StatePiece>& piece) {
 
 void StateStreams::tick() {
   for (auto& [id, stream] : streams_) {
+    // A replica that has stopped cannot be erased or started while a stream holds it.
+    const std::uint64_t timeouts = site_.find(stream.group) == nullptr ? 10 : 60;
     if (stream.reply ||
-        (!site_.is_stopping() && site_.now() < stream.used_at + 60 * site_.timeout_ticks()))
+        (!site_.is_stopping() && site_.now() < stream.used_at + timeouts * site_.timeout_ticks()))
       continue;
     stream.reply = [](const Result<Bytes>&) {};
     ++jobs_;

@@ -38,6 +38,7 @@ class StateStreams {
  private:
   using Reply = runtime::HostRequests::Reply;
   struct Stream {
+    GroupId group;
     std::shared_ptr<Node> node;  // keeps the state machine
     std::unique_ptr<SnapshotSource> source = {};
     std::uint64_t used_at = 0;
