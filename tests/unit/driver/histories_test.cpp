@@ -286,6 +286,7 @@ TEST_CASE("A sole voter that has forgotten a membership change stops or waits",
 TEST_CASE("A sole voter that is not provably outdated goes on, with an alert",
           "[driver][histories]") {
   SoleVoter leader;
+  leader.node->on_peer({NodeId{3}, PeerState::connected});
   MemberReport report = leader.grown_fork_of(3);
   SECTION("both sides have changed their members") {
     leader.change(MemberOperation::make_learner);

@@ -400,7 +400,7 @@ TEST_CASE("A host without a replica of the list can restore it, also after a res
   must(first.add_groups({GroupId{99}}));
   count_to(first, 1);
   CHECK(ask(first.replica(GroupId{99}), "a") == "1");
-  wait_until([&] { return must(first.cluster_status()).waiting.empty(); });
+  wait_until([&] { return first.replica(GroupId{99}).locate().has_value(); });
   must(first.erase_replica(kHostListGroup));
   const bool restarts = GENERATE(false, true);
   if (restarts) {
@@ -479,6 +479,7 @@ TEST_CASE("A removed group leaves all hosts, also one that was away, and never r
 
   Cluster restored(1);
   restored.backup = root / "backup";
+  restored.placement.replicas = 1;
   CHECK(ask(restored.add(0), "a") == "3");
   wait_until([&] { return must(restored[0].cluster_status()).waiting.empty(); });
   CHECK(must(restored[0].cluster_status()).removed_groups == std::vector{gone});

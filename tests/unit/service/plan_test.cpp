@@ -350,7 +350,7 @@ TEST_CASE("A list draws an origin only when no host can have one", "[placement]"
   placement::Survey survey;
   survey.take(list, round);
 
-  const placement::Plan plan = make_plan(list, survey, {});
+  const placement::Plan plan = make_plan(list, survey, rules());
 
   CHECK(plan.needs_origin == draws);
   CHECK(plan.change.origin == taken);
