@@ -357,6 +357,9 @@ void MemoryDisk::restore(const DiskImage& image) {
     const auto inode = std::make_shared<Inode>();
     inode->durable = file;
     inode->current = file.content;
+    for (std::string at = parent_directory(path); !directories_.contains(at);
+         at = parent_directory(at))
+      directories_[at];
     Directory& directory = directories_[parent_directory(path)];
     directory.current[std::string(file_name(path))] = inode;
     directory.durable = directory.current;
