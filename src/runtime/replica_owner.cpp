@@ -14,10 +14,12 @@ namespace raftkit::runtime {
 
 namespace {
 
-void add_mark(hub::Notice& inquiry, const std::optional<core::Mark>& mark, Index in_force_at) {
-  if (!mark) return;
+/// The mark is committed, and no later one is applied. A replica that has just started may know
+/// less than its log has told.
+void add_mark(hub::Notice& inquiry, const std::optional<core::Mark>& mark, Index applied) {
+  if (!mark || std::max(mark->entry.index, applied) < inquiry.marked_index) return;
   inquiry.mark = mark->number;
-  inquiry.marked_index = std::max(mark->entry.index, in_force_at);
+  inquiry.marked_index = std::max(mark->entry.index, applied);
 }
 
 }  // namespace
@@ -351,17 +353,13 @@ std::uint64_t ReplicaOwner::patience_ticks() const {
 }
 
 void ReplicaOwner::doubt(const ReplicaId& replica, const driver::StoredMember& known) {
-  const HardState& state = known.hard_state;
-  doubts_.try_emplace(replica.group, Doubt{{}, now_}).first->second.inquiry = {
-      hub::NoticeKind::inquire,
-      replica.group,
-      replica.member,
-      {},
-      state.term,
-      state.commit,
-      {},
-      known.founding_digest};
-  add_mark(doubts_.at(replica.group).inquiry, known.mark, {});
+  hub::Notice& inquiry = doubts_.try_emplace(replica.group, Doubt{{}, now_}).first->second.inquiry;
+  if (inquiry.from != replica.member)
+    inquiry = {hub::NoticeKind::inquire, replica.group, replica.member, {}};
+  inquiry.term = known.hard_state.term;
+  inquiry.index = known.hard_state.commit;
+  inquiry.founding_digest = known.founding_digest;
+  add_mark(inquiry, known.mark, {});
 }
 
 void ReplicaOwner::on_status(const NodeStatus& status) {
@@ -384,7 +382,7 @@ void ReplicaOwner::doubt(const NodeStatus& status) {
   doubt({status.group, status.id},
         {{status.term, {}, status.commit}, status.membership->founding_digest, {}});
   add_mark(doubts_.at(status.group).inquiry,
-           core::mark_at(status.membership->lineage, status.applied),
+           core::mark_at(status.membership->lineage, status.commit),
            status.applied);
 }
 

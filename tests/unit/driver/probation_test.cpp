@@ -186,6 +186,18 @@ TEST_CASE("Only the voucher can change the goal of a verdict, and only downwards
   }
 }
 
+TEST_CASE("A member that needs all voters must reach the one that has most",
+          "[driver][probation]") {
+  Accused member(Reason::duplicate);
+  const bool is_first_ahead = GENERATE(false, true);
+
+  member.tell(2, member.answer_of(2, is_first_ahead ? 5 : 4));
+  member.tell(3, member.answer_of(3, is_first_ahead ? 4 : 5));
+
+  CHECK_FALSE(member.node->probation().is_waiting());
+  CHECK(member.stored_verdict());
+}
+
 TEST_CASE("A member can wait for the end of its verdict without a restart", "[driver][probation]") {
   ReportedReplica member;
   member.options.waits_with_verdict = true;

@@ -222,7 +222,7 @@ TEST_CASE("A replica keeps its data while it is a member, or belongs to another 
 
 TEST_CASE("Members that have returned to an older state get no replica erased", "[host][owned]") {
   Owners hosts;
-  REQUIRE((hosts.moves(1, 3, Hosts::member(4)) && hosts.gets_data(4)));
+  REQUIRE((hosts.moves(1, 3, Hosts::member(4)) && hosts.gets_data(4) && hosts.is_erased(3)));
   for (const std::uint64_t id : {1U, 2U, 4U}) {
     hosts.stop_host(id);
     hosts.host(id).reset();

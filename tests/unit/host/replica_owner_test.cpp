@@ -347,6 +347,9 @@ TEST_CASE_METHOD(Owner,
 
   SECTION("it is removed") {
     refuse();
+    REQUIRE(hosts.until([&] { return inquiries() > 0; }));
+    CHECK(is_stored());
+    dismiss(kFounder, 1);
     CHECK(is_erased());
   }
   SECTION("it has another data directory") {
