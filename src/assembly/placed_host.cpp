@@ -83,15 +83,16 @@ Result<void> save_commands(storage::Disk& disk,
                            const LogRange& range) {
   constexpr std::string_view digits = "0123456789abcdef";
   std::string text;
-  auto read = driver::for_each_entry(log, range.group, range.first, range.last, [&](Entry entry) {
-    if (entry.type != EntryType::normal || entry.payload.empty()) return Result<void>();
-    text += to_string(entry.id.index) + " " + to_string(entry.id.term) + " ";
-    for (const std::byte each : entry.payload.span())
-      text += {digits[std::to_integer<std::size_t>(each) / 16],
-               digits[std::to_integer<std::size_t>(each) % 16]};
-    text += '\n';
-    return Result<void>();
-  });
+  auto read =
+      driver::for_each_entry(log, range.group, range.first, range.last, [&](const Entry& entry) {
+        if (entry.type != EntryType::normal || entry.payload.empty()) return Result<void>();
+        text += to_string(entry.id.index) + " " + to_string(entry.id.term) + " ";
+        for (const std::byte each : entry.payload.span())
+          text += {digits[std::to_integer<std::size_t>(each) / 16],
+                   digits[std::to_integer<std::size_t>(each) % 16]};
+        text += '\n';
+        return Result<void>();
+      });
   if (!read || text.empty()) return read;
   return storage::write_file_atomically(disk, path, std::as_bytes(std::span(text)));
 }

@@ -9,6 +9,19 @@
 
 namespace raftkit::control {
 
+namespace {
+
+/// `last` is the survivor's last entry, or 0 if no single one can be named.
+std::string loss_by_recovery(const ClusterView& view, Index last) {
+  return ". Acknowledged writes that it has not received" +
+         (last == Index{0} ? "" : ", after entry " + std::to_string(last.value) + ",") +
+         " are lost. The other members " +
+         (view.placement ? "set their old data aside when they return."
+                         : "must never run with their old data again.");
+}
+
+}  // namespace
+
 Operation::Outcome Operation::snapshot() {
   if (auto found = find_replica(); !found) return std::move(found).error();
   const auto index = call<Index>([&](auto token) { node_->async_snapshot(std::move(token)); });
@@ -119,16 +132,8 @@ Operation::Outcome Operation::recover() {
     if (host != view_.self && !view_.has_hosts)
       others += " Stop " + view_.name_of(host) + " and set its data aside: do not recover it too.";
   }
-  if (!request_.is_confirmed) {
-    return question(subject + ". Acknowledged writes that it has not received" +
-                    (lost.size() == 1 && !replicas.empty()
-                         ? ", after entry " + std::to_string(last.value) + ","
-                         : "") +
-                    " are lost. The other members " +
-                    (view_.placement ? "set their old data aside when they return."
-                                     : "must never run with their old data again.") +
-                    others);
-  }
+  if (!request_.is_confirmed)
+    return question(subject + loss_by_recovery(view_, lost.size() == 1 ? last : Index()) + others);
   if (view_.has_hosts) {
     for (const GroupId id : lost) {
       progress_("recovering " + describe({id}));

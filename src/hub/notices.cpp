@@ -24,6 +24,18 @@ void set_notice_field(Notice& notice, std::uint32_t field, std::uint64_t number)
   if (field == 13) notice.marked_index = Index{number};
 }
 
+void set_header_field(Notices& notices, std::uint32_t field, std::uint64_t number) {
+  if (field == 1) notices.epoch = number;
+  if (field == 2) notices.number = number;
+  if (field == 4) notices.wants_beats = number != 0;
+  if (field == 5) notices.cannot_write = number != 0;
+  if (field == 6) notices.version = static_cast<std::uint32_t>(number);
+  if (field == 7) notices.ticket = number;
+  if (field == 8) notices.granted_ticket = number;
+  if (field == 9) notices.beat_milliseconds = static_cast<std::uint32_t>(number);
+  if (field == 10) notices.origin = number;
+}
+
 /// Returns nothing for a kind of a newer version.
 Result<std::optional<Notice>> notice_from(std::string_view bytes) {
   Notice notice;
@@ -78,16 +90,10 @@ Result<Notices> decode_notices(const Bytes& bytes) {
   Notices notices;
   base::ProtoReader reader(bytes.view());
   while (const auto field = reader.next()) {
-    if (*field == 1) notices.epoch = reader.number();
-    if (*field == 2) notices.number = reader.number();
-    if (*field == 4) notices.wants_beats = reader.number() != 0;
-    if (*field == 5) notices.cannot_write = reader.number() != 0;
-    if (*field == 6) notices.version = static_cast<std::uint32_t>(reader.number());
-    if (*field == 7) notices.ticket = reader.number();
-    if (*field == 8) notices.granted_ticket = reader.number();
-    if (*field == 9) notices.beat_milliseconds = static_cast<std::uint32_t>(reader.number());
-    if (*field == 10) notices.origin = reader.number();
-    if (*field != 3) continue;
+    if (*field != 3) {
+      set_header_field(notices, *field, reader.number());
+      continue;
+    }
     const auto notice = notice_from(reader.text());
     if (!notice) return notice.error();
     if (*notice) notices.notices.push_back(**notice);
