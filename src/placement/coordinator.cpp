@@ -7,6 +7,18 @@
 
 namespace raftkit::placement {
 
+namespace {
+
+ListChange first_change(const Site& site, std::uint64_t new_origin) {
+  ListChange first{{site.self()}};
+  first.origin = site.origin() != 0 ? site.origin() : new_origin;
+  for (const Member& each : site.setup().founding_hosts)
+    first.described.push_back({{.id = each.id, .peer_urls = each.peer_urls}});
+  return first;
+}
+
+}  // namespace
+
 void Coordinator::tick() {
   if (!next_round_ || site_.now() < *next_round_) return;
   next_round_.reset();
@@ -21,13 +33,7 @@ void Coordinator::tick() {
 
 void Coordinator::poll() {
   const HostListPtr list = site_.shared_list();
-  if (list->hosts.empty()) {
-    ListChange first{{site_.self()}};
-    first.origin = site_.origin() != 0 ? site_.origin() : new_origin_;
-    for (const Member& each : site_.setup().founding_hosts)
-      first.described.push_back({{.id = each.id, .peer_urls = each.peer_urls}});
-    return commit(first);
-  }
+  if (list->hosts.empty()) return commit(first_change(site_, new_origin_));
   if (planned_for_ == nullptr || planned_for_->version != list->version)
     plan_.overview.waiting.emplace_back("the list of hosts has just changed");
   if (list->is_paused) {

@@ -8,44 +8,57 @@
 
 namespace raftkit::placement {
 
-void HostList::apply(const ListChange& change) {
+namespace {
+
+void change_hosts(HostList& list, const ListChange& change) {
   for (const ListedHost& given : change.described) {
-    ListedHost& own = hosts[given.member.id];
+    ListedHost& own = list.hosts[given.member.id];
     // A host that has lost its disk must not take the place of the one that it was.
     if (own.member.store != StoreId{0} && own.member.store != given.member.store) continue;
-    if (std::erase(departed, given.member.id) > 0) own.is_retired = true;
+    if (std::erase(list.departed, given.member.id) > 0) own.is_retired = true;
     own = {given.member, given.zone, given.machine, own.is_retired, own.is_dead, given.is_founder};
-    std::erase_if(former_founders, [&](const auto& each) {
+    std::erase_if(list.former_founders, [&](const auto& each) {
       return each.first == given.member.id || each.second.peer_urls == given.member.peer_urls;
     });
   }
-  for (auto& [id, host] : hosts) {
+  for (auto& [id, host] : list.hosts) {
     if (change.retired.contains(id)) host.is_retired = change.retired.at(id);
     if (change.dead.contains(id)) host.is_dead = change.dead.at(id);
   }
   for (const NodeId id : change.forgotten) {
-    const auto host = hosts.extract(id);
+    const auto host = list.hosts.extract(id);
     if (host.empty()) continue;
-    if (host.mapped().is_retired) departed.push_back(id);
-    if (host.mapped().is_founder) former_founders[id] = host.mapped().member;
+    if (host.mapped().is_retired) list.departed.push_back(id);
+    if (host.mapped().is_founder) list.former_founders[id] = host.mapped().member;
   }
+}
+
+void change_groups(HostList& list, const ListChange& change) {
   for (const auto& [id, group] : change.added) {
-    ListedGroup& own = groups.try_emplace(id, group).first->second;
+    ListedGroup& own = list.groups.try_emplace(id, group).first->second;
     // Only the first plan knows whether a group comes from a backup, or exists already.
-    if (own.stage == Stage::sought || (own.stage == Stage::wanted && change.begun && !is_begun))
+    if (own.stage == Stage::sought ||
+        (own.stage == Stage::wanted && change.begun && !list.is_begun))
       own = group;
   }
   for (const auto& [id, group] : change.placed) {
-    ListedGroup& own = groups[id];
+    ListedGroup& own = list.groups[id];
     if (own.stage == Stage::removed) continue;
     // The founders are chosen once, even if an earlier plan is committed late.
     if (own.stage != Stage::placed || group.founders.empty() || group.founders == own.founders)
       own = group;
   }
-  if (std::ranges::all_of(change.removed, [this](GroupId id) { return knows(id); })) {
+  if (std::ranges::all_of(change.removed, [&list](GroupId id) { return list.knows(id); })) {
     for (const GroupId id : change.removed)
-      groups.at(id) = {Stage::removed};
+      list.groups.at(id) = {Stage::removed};
   }
+}
+
+}  // namespace
+
+void HostList::apply(const ListChange& change) {
+  change_hosts(*this, change);
+  change_groups(*this, change);
   origin = change.origin.value_or(origin);
   is_paused = change.paused.value_or(is_paused);
   is_begun = change.begun.value_or(is_begun);

@@ -9,6 +9,24 @@
 
 namespace raftkit::placement {
 
+namespace {
+
+void take_leaders_view(ListedGroup& group, const LedGroup& led, const Survey& survey) {
+  group.hosts.clear();
+  for (const SeenMember& member : led.members) {
+    if (member.is_voter) group.hosts.push_back(member.host);
+  }
+  const auto needs_no_order = [&survey](const SeenMember& each) {
+    return each.has_run ||
+           (survey.hosts.contains(each.host) && survey.hosts.at(each.host).replaced_at);
+  };
+  if (std::ranges::all_of(led.members, needs_no_order)) group.founders.clear();
+  if (led.history && !group.history.value_or(History()).supersedes(*led.history))
+    group.history = led.history->era > 0 ? led.history : std::nullopt;
+}
+
+}  // namespace
+
 Plan make_plan(const HostList& list, const Survey& survey, const Rules& rules) {
   return Planner(list, survey, rules).run();
 }
@@ -192,18 +210,7 @@ void Planner::review_group(GroupId id, const Survey::Group& seen) {
   if (listed.stage != Stage::placed && !seen.stored_on.empty())
     next = {Stage::placed, false, {seen.stored_on.begin(), seen.stored_on.end()}};
   if (seen.leader != NodeId{0}) {
-    next.hosts.clear();
-    for (const SeenMember& member : seen.led.members) {
-      if (member.is_voter) next.hosts.push_back(member.host);
-    }
-    const auto needs_no_order = [this](const SeenMember& each) {
-      return each.has_run ||
-             (survey_.hosts.contains(each.host) && survey_.hosts.at(each.host).replaced_at);
-    };
-    if (std::ranges::all_of(seen.led.members, needs_no_order)) next.founders.clear();
-    if (const auto& history = seen.led.history;
-        history && !list_.history_of(id).supersedes(*history))
-      next.history = history->era > 0 ? history : std::nullopt;
+    take_leaders_view(next, seen.led, survey_);
     track(id, seen, next.hosts);
   } else if (next.stage == Stage::sought) {
     wait(id, "no listed host has a replica; call add_groups() if the group is a new one");

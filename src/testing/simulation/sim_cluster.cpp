@@ -19,6 +19,10 @@ bool cuts_paths(const SimFaultStep& step) {
          step.fault == SimFault::bridge;
 }
 
+bool ends_with_returns(const SimulationOptions& options) {
+  return options.placed && !options.command && options.seed % 4 != 0;
+}
+
 }  // namespace
 
 void SimCluster::run() {
@@ -181,8 +185,7 @@ void SimCluster::finish() {
     check_replay(group);
   }
   if (world_.has_lost_last_copy || (options_.damage && faults_.has_left_model())) return;
-  if (options_.placed && !options_.command && options_.seed % 4 != 0 && !world_.is_cut_short())
-    return returns_.run();
+  if (ends_with_returns(options_)) return returns_.run();
   if (options_.seed % 4 == 0 && !options_.placed) recovery.force_new_group();
   if (options_.damage && options_.seed % 4 == 2) damage_all_copies(world_, world_.group({}));
   if (options_.damage && options_.seed % 4 == 3) remove_last_copy(world_, world_.group({}));

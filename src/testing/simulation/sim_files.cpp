@@ -70,11 +70,11 @@ std::size_t SimFiles::lose_power(base::Random& random) {
   // has synced the file, the disk no longer knows which sectors that write changed.
   image_ = disk_.image();
   disk_.set_capacity(capacity_);
-  constexpr std::uint32_t kMostChanges = 40;  // that recovery needs
+  constexpr std::uint32_t most_changes = 40;  // that recovery needs
   std::size_t interrupted = 0;
   base::Random own(seed ^ 0x9ec07e9);
   while (own.below(4) == 0) {
-    disk_.fail_after(own.below(kMostChanges));
+    disk_.fail_after(own.below(most_changes));
     if (!try_open() || !open_snapshots({})) ++interrupted;
     close();
     const std::uint64_t again = own.next();

@@ -20,6 +20,16 @@ bool has_voter(const SimGroup& group, const SimHost& host) {
   return member != nullptr && group.membership().is_voter(member->id);
 }
 
+void check_voters(const SimWorld& world, std::map<GroupId, std::size_t>& most_voters) {
+  const std::size_t replicas = world.settings.placement.replicas;
+  for (const auto& [id, group] : world.groups) {
+    const std::size_t voters = group.membership().voters.size();
+    std::size_t& most = most_voters[id];
+    require(voters >= most, "caution: group ", id.value, " has lost a voter that it needs");
+    most = std::min({voters, replicas, id == kHostListGroup ? 3 : replicas});
+  }
+}
+
 }  // namespace
 
 SimPlacement::SimPlacement(SimWorld& world)
@@ -178,13 +188,7 @@ void SimPlacement::watch_hosts() {
   world_.marks.hit_if(has_cause_ && is_held && !may_move_, "placement: moves are held back");
   may_move_ = may_move_ || (has_cause_ && !is_held);
 
-  const std::size_t replicas = world_.settings.placement.replicas;
-  for (const auto& [id, group] : world_.groups) {
-    const std::size_t voters = group.membership().voters.size();
-    std::size_t& most = most_voters_[id];
-    require(voters >= most, "caution: group ", id.value, " has lost a voter that it needs");
-    most = std::min({voters, replicas, id == kHostListGroup ? 3 : replicas});
-  }
+  check_voters(world_, most_voters_);
 }
 
 void SimPlacement::check_move(SimGroup& group) {

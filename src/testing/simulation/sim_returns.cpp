@@ -24,6 +24,7 @@ bool stores_groups(SimHost& host) {
 // --- what happens
 
 void SimReturns::run() {
+  if (world_.is_cut_short()) return;
   world_.returns = this;
   images_.switch_checks_off();
   ++world_.path_faults;
