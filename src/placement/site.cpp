@@ -57,9 +57,12 @@ void Site::ask_for_news() {
     if (!requests().can_reach(host) || !has_answered_.try_emplace(host).second) continue;
     ask_for_list(host, [this, host](bool is_answered) { has_answered_[host] = is_answered; });
   }
-  is_informed_ = now_ >= 2 * timeout_ticks() || std::ranges::all_of(hosts, [this](NodeId host) {
-                   return has_answered_.contains(host) && has_answered_.at(host);
-                 });
+  const auto has_answered = [this](NodeId host) {
+    return has_answered_.contains(host) && has_answered_.at(host);
+  };
+  // Without a list, the peers are only the founders, and the recovered host may be none of them.
+  is_informed_ =
+      now_ >= 2 * timeout_ticks() || (list_->is_begun && std::ranges::all_of(hosts, has_answered));
 }
 
 void Site::ask_for_list(NodeId host, const std::function<void(bool)>& done) {
