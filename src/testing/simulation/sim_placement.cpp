@@ -25,7 +25,15 @@ void check_voters(const SimWorld& world, std::map<GroupId, std::size_t>& most_vo
   for (const auto& [id, group] : world.groups) {
     const std::size_t voters = group.membership().voters.size();
     std::size_t& most = most_voters[id];
-    require(voters >= most, "caution: group ", id.value, " has lost a voter that it needs");
+    // A founder of the list that has never started stores nothing, and makes way for a successor.
+    const auto has_never_run = [&group = group](const auto& each) {
+      return group.bootstrap->contains(each.first) && each.second->starts() == 0 &&
+             !group.membership().contains(each.first);
+    };
+    const auto spared = static_cast<std::size_t>(
+        id == kHostListGroup ? std::ranges::count_if(group.replicas, has_never_run) : 0);
+    require(
+        voters + spared >= most, "caution: group ", id.value, " has lost a voter that it needs");
     most = std::min({voters, replicas, id == kHostListGroup ? 3 : replicas});
   }
 }
