@@ -29,31 +29,38 @@ class Upgrade:
     def data(self, host: int) -> str:
         return f"{self.cluster.directory}/host{host}/data"
 
-    def tool(self, name: str, *arguments: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run([self.tools / name, *arguments], capture_output=True, text=True, check=False)
+    def tool(self, host: int, name: str, *arguments: str) -> subprocess.CompletedProcess[str]:
+        """Runs in the network namespace of the host, because the control socket has an abstract name."""
+        return subprocess.run(["nsenter", f"--net=/run/netns/host{host}", self.tools / name, *arguments],
+                              capture_output=True, text=True, check=False)
 
-    def origins(self) -> set[str | None]:
-        found = [re.search(r"origin of the cluster: (\w+)", self.tool("raftkit-inspect", self.data(host)).stdout) for host in HOSTS]
-        return {each and each.group(1) for each in found}
+    def kill_for_origin(self, host: int) -> str | None:
+        """raftkit-inspect reads only a directory that is not in use."""
+        self.cluster.kill(host)
+        found = re.search(r"origin of the cluster: (\w+)", self.tool(host, "raftkit-inspect", self.data(host)).stdout)
+        return found and found.group(1)
 
     def settle(self) -> None:
         self.load.await_answers(list(HOSTS))
         wait_until("all is well",
-                   lambda: self.tool("raftkit-ctl", f"--data-dir={self.data(0)}", "status").stdout.startswith("All is well with 4 hosts"),
+                   lambda: self.tool(0, "raftkit-ctl", f"--data-dir={self.data(0)}", "status").stdout.startswith("All is well with 4 hosts"),
                    demo.STEP_SECONDS)
 
-    def roll(self, program: str) -> None:
+    def roll(self, program: str) -> set[str | None]:
+        """Returns the origins that the hosts had stored before."""
         print(f"restarting the hosts as {program}, after {self.load.answered.total()} answers", flush=True)
         self.cluster.program = program
+        origins = set()
         for host in HOSTS:
-            self.cluster.kill(host)
+            origins.add(self.kill_for_origin(host))
             self.load.await_answers([other for other in HOSTS if other != host])
             self.cluster.start(host)
             self.settle()
+        return origins
 
     def drop_origin_from_list(self) -> None:
         """A snapshot has only the fields that the running release knows."""
-        done = [self.tool("raftkit-ctl", f"--data-dir={self.data(host)}", "snapshot", "--group=hosts").returncode for host in HOSTS]
+        done = [self.tool(host, "raftkit-ctl", f"--data-dir={self.data(host)}", "snapshot", "--group=hosts").returncode for host in HOSTS]
         if done.count(0) < 3:
             raise demo.Failed(f"the snapshots of the list have ended with {done}")
 
@@ -71,9 +78,9 @@ def run(cluster: placed_faults.WordMachines, older: str, seed: int) -> None:
     upgrade.settle()
 
     upgrade.roll(newer)
-    wait_until("all hosts have one origin", lambda: len(found := upgrade.origins()) == 1 and None not in found)
-    origins = upgrade.origins()
-    upgrade.roll(older)
+    origins = upgrade.roll(older)
+    if len(origins) != 1 or None in origins:
+        raise demo.Failed(f"the upgrade has given the hosts the origins {origins}")
     upgrade.drop_origin_from_list()
     upgrade.roll(newer)
 
@@ -83,8 +90,8 @@ def run(cluster: placed_faults.WordMachines, older: str, seed: int) -> None:
     upgrade.settle()
     upgrade.load.stop()
     placed_faults.check_end(cluster, upgrade.load)
-    if upgrade.origins() != origins:
-        raise demo.Failed(f"the origins have changed from {origins} to {upgrade.origins()}")
+    if (last := {upgrade.kill_for_origin(host) for host in HOSTS}) != origins:
+        raise demo.Failed(f"the origins have changed from {origins} to {last}")
 
 
 def main() -> int:
