@@ -218,11 +218,14 @@ TEST_CASE("A member can wait for the end of its verdict without a restart", "[dr
   vouch(before);
   CHECK(member.node->probation().is_waiting());
 
-  vouch(member.answer_of(2, 5));
+  for (int each = 0; each < 2; ++each)
+    vouch(member.answer_of(2, 5));
+  REQUIRE_FALSE(member.node->probation().is_waiting());
   member.hear(2, HeartbeatRequest{Index{9}}, Term{2});
   CHECK(member.node->probation().is_waiting());
 
-  vouch(member.answer_of(2, 5));
+  for (int each = 0; each < 2; ++each)
+    vouch(member.answer_of(2, 5));
   member.hear(2, append_of(at(2, 4), {2}, 5), Term{2});
   CHECK_FALSE(member.stored_verdict());
   CHECK(member.ports.health == std::vector{Kind::verdict_stored, Kind::verdict_lifted});

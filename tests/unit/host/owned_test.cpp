@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <future>
 #include <memory>
+#include <set>
 #include <stdexcept>
 #include <utility>
 #include <vector>
@@ -222,8 +223,11 @@ TEST_CASE("A replica keeps its data while it is a member, or belongs to another 
 
 TEST_CASE("Members that have returned to an older state get no replica erased", "[host][owned]") {
   Owners hosts;
-  REQUIRE((hosts.moves(1, 3, Hosts::member(4)) && hosts.gets_data(4) && hosts.is_erased(3)));
-  for (const std::uint64_t id : {1U, 2U, 4U}) {
+  // The second history has never heard of newcomer 4, or it removes founder 3.
+  const std::uint64_t intact = GENERATE(4U, 3U);
+  if (intact == 4) REQUIRE((hosts.moves(1, 3, Hosts::member(4)) && hosts.is_erased(3)));
+  REQUIRE(hosts.gets_data(intact));
+  for (const std::uint64_t id : std::set<std::uint64_t>{1, 2, intact}) {
     hosts.stop_host(id);
     hosts.host(id).reset();
   }
@@ -233,6 +237,7 @@ TEST_CASE("Members that have returned to an older state get no replica erased", 
     REQUIRE_FALSE(hosts.start_owned(id, {{Hosts::member(1), Hosts::member(2), Hosts::member(3)}}));
   }
   hosts.await([&] { return hosts.takes_part(1); });
+  if (intact == 3) REQUIRE(hosts.moves(1, 3, Hosts::member(4)));
   for (int each = 0; each < 30; ++each) {
     const Reply<ProposeResult> written;
     hosts.at(1)->async_propose(Bytes::copy_of("b"), written);
@@ -244,14 +249,14 @@ TEST_CASE("Members that have returned to an older state get no replica erased", 
     return std::make_unique<TextMachine>();
   };
 
-  hosts.create(4);
+  hosts.create(intact);
   // Another group keeps the hosts connected.
-  for (const std::uint64_t id : {1U, 4U})
+  for (const std::uint64_t id : std::set<std::uint64_t>{1, intact})
     hosts.host(id)->async_start_replica(
-        GroupId{8}, {{Hosts::member(1), Hosts::member(4)}}, Reply<>());
+        GroupId{8}, {{Hosts::member(1), Hosts::member(intact)}}, Reply<>());
   hosts.pass_ticks(200);
 
-  CHECK(hosts.host(4)->is_stored(kGroup));
+  CHECK(hosts.host(intact)->is_stored(kGroup));
 }
 
 TEST_CASE("A move that makes no sense is refused, and keeps the voters", "[host][owned]") {
