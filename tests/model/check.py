@@ -91,7 +91,8 @@ class Verdicts:
         return f"{self.founders}, {self.faults}, entries {self.entries}, copies {self.copies}"
 
     def situations(self):
-        return {"outdated", "only_copy", "other_directory", "alert_only", "verdict_lifted"}
+        # Only a sole voter can be outdated, and larger groups need more entries to shrink and to fork than a search has.
+        return {"only_copy", "other_directory", "alert_only", "verdict_lifted"} | ({"outdated"} if len(self.founders) == 1 else set())
 
     def macros(self):
         # The model uses its mistakes in expressions, so each needs a value.
@@ -160,7 +161,7 @@ SHORT["verdicts"] = [
     Verdicts("ABC", "wipe", 2, 3, "RULES_0_5_0", "own_directories_start"),
     # A restored first member serves beside the cluster.
     Verdicts("A", "restore", 6, 1, "RULES_0_5_0", "stale_side_stops"),
-    Verdicts("A", "restore", 6, 1, "IGNORES_OWN_CHANGE", "intact_quorum_serves"),
+    Verdicts("A", "restore", 7, 1, "IGNORES_OWN_CHANGE", "intact_quorum_serves"),
     Verdicts("ABC", "force", 3, 1, "FORCED_KEEPS_ID", "intact_quorum_serves"),
     Verdicts("AB", "clone", 2, 2, "DUPLICATE_NEEDS_LEADER", "own_directories_start"),
     Verdicts("AB", "restore", 4, 2, "KEEPS_FIRST_FLOOR", "own_directories_start"),
