@@ -144,7 +144,7 @@ Result<void> write_groups(Placement& cluster,
     if (auto renamed = disk.rename(unnamed, directory + manifest.file_of(group)); !renamed)
       return renamed;
   }
-  if (manifest.hashes.empty()) return Error(Errc::unavailable, "the cluster has no groups yet");
+  if (manifest.hashes.empty()) return Error(Errc::unavailable, "the cluster has no groups");
   if (auto synced = disk.sync_directory(directory); !synced) return synced;
   const std::string text = manifest.text();
   return storage::write_file_atomically(

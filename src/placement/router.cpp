@@ -124,6 +124,8 @@ void Router::send(GroupId group,
                   const SessionRequest& request,
                   const SessionRoute::Terms& terms,
                   SessionRoute::Done done) {
+  // A host that has just started admits a call before it knows the groups.
+  if (site_.is_informed() && is_unknown(group)) return done(Errc::not_found, {});
   const NodeId host = pick(group);
   if (host == NodeId{0}) return done(Errc::no_leader, {});
   const auto* numbered = std::get_if<SessionCommand>(&request);
@@ -158,6 +160,7 @@ void Router::query(GroupId group,
 void Router::attempt_query(const GroupCall& call, std::uint64_t deadline, Answer done) {
   if (is_closed_ || (done.call() != nullptr && done.call()->has_ended()))
     return done(Errc::stopped);
+  if (site_.is_informed() && is_unknown(call.group)) return done(Errc::not_found);
   const NodeId host = pick(call.group);
   auto answered =
       [this, call, deadline, host, done = std::move(done)](const Outcome& outcome) mutable {

@@ -468,7 +468,7 @@ TEST_CASE("A removed group leaves all hosts, also one that was away, and never r
 
   must(cluster[0].remove_groups({gone}));
 
-  cluster.add(2);
+  CHECK(error_of(cluster.add(2).replica(GroupId{99}).query({})) == Errc::not_found);
   for (std::size_t each = 0; each < 3; ++each) {
     wait_until([&] { return cluster[each].stored_groups().size() == kGroups - 1; });
     CHECK(error_of(cluster[each].replica(gone).query({})) == Errc::not_found);
