@@ -47,6 +47,7 @@ class Operation {
     return {kind, request_.is_json ? table.json() + "\n" : table.text()};
   }
   [[nodiscard]] Result<void> check_group() const;
+  [[nodiscard]] bool is_removed() const;
   /// Sets node_.
   [[nodiscard]] Result<void> find_replica();
   [[nodiscard]] Outcome done(const Result<void>& outcome,

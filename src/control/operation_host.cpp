@@ -56,9 +56,18 @@ Operation::Outcome Operation::restart() {
   return done(order(group(), ReplicaOptions()), *replica + " runs.");
 }
 
+bool Operation::is_removed() const {
+  return target_.cluster != nullptr &&
+         std::ranges::count(target_.cluster->status().removed_groups, group()) > 0;
+}
+
 Operation::Outcome Operation::restore() {
   const auto replica = own_replica();
   if (!replica) return replica.error();
+  if (is_removed())
+    return Error(Errc::removed,
+                 "the cluster has removed " + describe({group()}) +
+                     ", and its ID cannot be used again: restore the backup as a new cluster");
   const auto hosts = hosts_from(3);
   if (!hosts) return hosts.error();
   const auto generation = parse_decimal(word(2));
@@ -113,6 +122,7 @@ Operation::Outcome Operation::remove_group() {
   if (!request_.group) return check_group().error();
   if (group() == kHostListGroup)
     return Error(Errc::invalid_argument, "the cluster needs its list of hosts");
+  if (is_removed()) return done({}, "The cluster has removed " + describe({group()}) + " already.");
   if (auto known = check_group(); !known && !request_.is_confirmed) return std::move(known).error();
   if (!request_.is_confirmed)
     return question("All replicas of " + describe({group()}) +

@@ -62,6 +62,8 @@ Result<void> set_value(Arguments& given, std::string_view option, const std::str
   } else if (option == "-g" || option == "--group") {
     const auto id = value == "hosts" ? kHostListGroup.value : control::parse_decimal(value);
     if (!id) return wrong("a decimal ID or \"hosts\"");
+    if (given.request.group && given.request.group != GroupId{*id})
+      return Error(Errc::invalid_argument, "a command takes one --group; repeat it for each group");
     given.request.group = GroupId{*id};
   } else if (option == "--timeout") {
     given.timeout_seconds =
@@ -100,6 +102,8 @@ Result<Arguments> complete(Arguments given) {
   if (words.empty()) words = {"status"};
   const auto verb = control::verb_of(given.request);
   if (!verb) return verb.error();
+  if (verb->name == "remove-group" && !given.request.group)
+    return Error(Errc::invalid_argument, "remove-group needs --group");
   const bool is_brief = verb->scope == Verb::Scope::view && verb->name != "wait";
   if (given.watches && !is_brief)
     return Error(Errc::invalid_argument, "--watch cannot repeat " + words.front());
