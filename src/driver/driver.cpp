@@ -209,10 +209,9 @@ bool Driver::step(Envelope&& envelope) {
   const Error& error = stepped.error();
   if (error == Errc::corrupt_data && is_heartbeat) {
     // An append shows that other members have lost entries, and a heartbeat that this one has.
-    stop_with_verdict({error.code(),
-                       error.message() + ". Put its newest data directory back. If that is lost, " +
-                           options_.remedies->replace},
-                      {base::Verdict::Reason::lost_entries, from});
+    stop_with_verdict(
+        {error.code(), error.message() + kAfterLostEntries + options_.remedies->replace},
+        {base::Verdict::Reason::lost_entries, from});
   } else if (error == Errc::corrupt_data) {
     stop_with_verdict({error.code(), error.message() + kKeepOnlyCopy},
                       {base::Verdict::Reason::only_copy, from});

@@ -19,6 +19,10 @@ inline constexpr PersistId kVerdictLifted{kLossRecord.value - 2};
          to_hex(registered.store.value) + ", not " + to_hex(found.value);
 }
 
+/// Remedies::replace follows it.
+inline constexpr const char* kAfterLostEntries =
+    ". The member catches up by itself; if it has stopped, start it again. If the verdict stands, "
+    "put its newest data directory back. If that is lost, ";
 inline constexpr const char* kKeepOnlyCopy =
     ". Keep this data directory, which may hold the only copy: export it, or force a new cluster "
     "from it";

@@ -88,8 +88,8 @@ bool HistoryChecks::finds_own_loss(NodeId peer, const MemberReport& report, Inde
       {Errc::corrupt_data,
        "this member has acknowledged index " + to_string(commit) +
            " to the leader, but its log has other entries: acknowledged entries were lost, e.g. by "
-           "restoring the data directory. Put its newest data directory back. If that is lost, " +
-           state_.options().remedies->replace},
+           "restoring the data directory" +
+           kAfterLostEntries + state_.options().remedies->replace},
       {base::Verdict::Reason::lost_entries, peer});
   return true;
 }
