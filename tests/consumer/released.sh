@@ -45,7 +45,7 @@ case $4 in
     printf '2\n3\n' | build/counter/counter --data-dir=counter "--listen-peer-urls=$peer" "--initial-advertise-peer-urls=$peer" \
       "--initial-cluster=default=$peer" | grep -x 5
     [ ! -d examples/jobs ] || scenario jobs build/jobs/jobs
-    [ ! -d examples/shards ] || python3 examples/shards/demo.py --program build/shards/shards --port "$port" --groups 8
+    [ ! -d examples/shards ] || python3 examples/shards/demo.py --program build/shards/shards --port "$port" --groups 48
     if git -C "$root" merge-base --is-ancestor 66d36dd "$5"; then
       run_faults
     elif [ -d examples/sqlite ]; then
