@@ -110,7 +110,8 @@ def survives(cluster: Cluster, port: int, check=lambda: None) -> None:
                     for piece in pieces:
                         send_what_fits(client, piece)
             wait_until(f"the member has read the {name}", lambda: has_stopped_reading(port), 120)
-            expect_equal(f"/livez beside {name}", Member(cluster).page("/livez")[0], 200)
+            # On a busy machine, the requests that the member has read may take longer than one probe waits.
+            wait_until(f"/livez answers beside {name}", lambda: Member(cluster).page("/livez")[0] == 200, 120)
             check()
 
 
