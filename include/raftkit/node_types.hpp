@@ -316,7 +316,7 @@ struct NodeStatus {
   /// reaches can write. The others try to replace it. Subscribers are not called when only this
   /// changes.
   bool leader_blocked = false;
-  /// An earlier run has stopped with a verdict, and this node waits until the others accept it and
+  /// This node has a verdict from this or an earlier run, and waits until the others accept it and
   /// it has caught up. Subscribers are not called when only this or the next two fields change.
   bool has_verdict = false;
   /// The number of peers that this node ignores, because they have another history.

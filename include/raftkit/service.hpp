@@ -505,7 +505,8 @@ class Service : public Replica {
                                         const CallLimits& limits = {});
   /// Removes groups with all their data, also if they have no quorum. That cannot be undone, and
   /// their IDs cannot be used again. It blocks until the removal is recorded. Each host erases its
-  /// replicas when it learns of that, and calls for them then fail with not_found.
+  /// replicas when it learns of that, and its commands and queries for them then fail with
+  /// not_found. A group that is removed already is no error.
   ///
   /// Errors:
   /// - not_found: The cluster has never had one of the groups. None is removed.
