@@ -1,5 +1,6 @@
 // The decisions that move replicas and leaders.
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "raftkit/host_types.hpp"
@@ -175,18 +176,20 @@ void Planner::separate(Group& group, std::size_t zones) {
     wait(group.id, "an old replica has yet to be erased");
 }
 
-/// A difference of one replica stays, so an even cluster never moves anything.
+/// A difference of one replica stays, so an even cluster never moves anything. A group of which the
+/// target still stores an old replica comes last, and must wait.
 bool Planner::even_out_one() {
   for (const NodeId to : spread_.emptiest(targets_)) {
-    std::pair<std::int64_t, std::uint64_t> most{spread_.load[to] + 2, 0};
+    std::tuple<bool, std::int64_t, std::uint64_t> most;
     std::optional<std::pair<Group*, NodeId>> chosen;
     for (Group& group : groups_) {
       if (group.is_busy || !group.is_whole || group.id == kHostListGroup ||
-          group.seen->stored_on.contains(to))
+          std::ranges::count(group.voters, to) > 0)
         continue;
+      const bool can_begin = !group.seen->stored_on.contains(to);
       for (const NodeId from : group.voters) {
-        const std::pair weight(spread_.load[from], hub::default_rank(group.id, to));
-        if (weight < most) continue;
+        const std::tuple weight(can_begin, spread_.load[from], hub::default_rank(group.id, to));
+        if (spread_.load[from] < spread_.load[to] + 2 || weight < most) continue;
         const Hosts others = without(group.voters, from);
         if (spread_.crowding(to, others) > spread_.crowding(from, others)) continue;
         most = weight;
@@ -194,8 +197,11 @@ bool Planner::even_out_one() {
       }
     }
     if (!chosen) continue;
-    begin_move(*chosen->first, chosen->second, to);
-    return true;
+    if (std::get<bool>(most)) {
+      begin_move(*chosen->first, chosen->second, to);
+      return true;
+    }
+    wait(chosen->first->id, "an old replica has yet to be erased");
   }
   return false;
 }

@@ -36,7 +36,7 @@ struct Situation {
   std::set<std::uint64_t> silent = {};
   std::set<std::uint64_t> retired = {};
   std::set<std::uint64_t> full = {};
-  std::uint64_t stale = 0;            ///< still stores a removed replica of group 1
+  std::uint64_t stale = 0;            ///< still stores a removed replica of each group
   std::uint64_t avoided = 0;          ///< A move of group 2 to it has just been called off.
   std::uint64_t dissenter = 0;        ///< It has another number of replicas.
   std::uint64_t emptied = 0;          ///< It reports, but stores no replica.
@@ -104,7 +104,8 @@ placement::Survey::Round round_of(const Situation& given,
       add(host, {});
     if (id == GroupId{1} && given.learner != 0) add(NodeId{given.learner}, group.hosts.back());
   }
-  if (given.stale != 0) round.reports[NodeId{given.stale}].stored.emplace_back(1);
+  for (std::size_t each = 1; given.stale != 0 && each <= given.voters.size(); ++each)
+    round.reports[NodeId{given.stale}].stored.emplace_back(each);
   for (const std::uint64_t host : given.silent)
     round.reports.erase(NodeId{host});
   return round;
@@ -150,6 +151,10 @@ TEST_CASE("The placement orders what each situation needs", "[placement]") {
       {"a spare host that is full", {.silent = {3}, .full = {4}}, "", "is full"},
       {"a spare host that is retired", {.silent = {3}, .retired = {4}}, "", "add a host"},
       {"a spare host with an old replica", {.silent = {3}, .stale = 4}, "", "yet to be erased"},
+      {"an empty host with old replicas",
+       {.voters = {{1, 2, 3}, {2, 1, 3}}, .stale = 4},
+       "",
+       "yet to be erased"},
       {"host 4 after a failed move",
        {.hosts = 5, .silent = {3}, .avoided = 4},
        "move 1 3>5;",
