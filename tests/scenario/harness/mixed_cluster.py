@@ -61,7 +61,8 @@ class MixedCluster:
             self.ask(self.fills % len(NAMES), "txn", stdin=f"\n{puts}\n\n")
 
     def delete(self, member, prefix, expected, *flags):
-        answer = self.ask(member, "del", prefix, "--prefix", *flags).split("\n")[0]
+        # After a timeout, ask() would repeat a deletion that may have taken effect, and the count would be 0.
+        answer = self.ask(member, "del", prefix, "--prefix", f"--command-timeout={20 * SLOWDOWN}s", *flags).split("\n")[0]
         if answer != str(expected):
             raise Failed(f"{NAMES[member]} deleted {answer} keys of {prefix}, and not {expected}")
 
