@@ -62,8 +62,6 @@ Result<void> set_value(Arguments& given, std::string_view option, const std::str
   } else if (option == "-g" || option == "--group") {
     const auto id = value == "hosts" ? kHostListGroup.value : control::parse_decimal(value);
     if (!id) return wrong("a decimal ID or \"hosts\"");
-    if (given.request.group && given.request.group != GroupId{*id})
-      return Error(Errc::invalid_argument, "a command takes one --group; repeat it for each group");
     given.request.group = GroupId{*id};
   } else if (option == "--timeout") {
     given.timeout_seconds =
@@ -119,13 +117,20 @@ Result<Arguments> complete(Arguments given) {
 
 Result<Arguments> parse_arguments(const std::vector<std::string>& words) {
   Arguments given;
+  bool has_two_groups = false;
   for (auto word = words.begin(); word != words.end(); ++word) {
     if (take_word(given, *word)) continue;
     auto [option, value] = config::cut(*word, '=');
     if (option == *word && std::next(word) != words.end()) value = *++word;
+    const auto earlier = given.request.group;
     if (auto set = set_value(given, option, std::string(value)); !set)
       return std::move(set).error();
+    has_two_groups = has_two_groups || (earlier && earlier != given.request.group);
   }
+  // The last --group counts, but a removal cannot be undone.
+  if (has_two_groups && !given.request.words.empty() &&
+      given.request.words.front() == "remove-group")
+    return Error(Errc::invalid_argument, "remove-group takes one --group; run it for each group");
   return given.output.empty() ? complete(given) : given;
 }
 
