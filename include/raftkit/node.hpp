@@ -641,11 +641,11 @@ class Node {
         std::move(request));
   }
 
-  /// Refuses new requests, hands leadership over if it is held, and waits for the commands that it
-  /// has taken (together at most one election timeout). It then finishes the writes and
-  /// applications under way, answers the rest with commit_unknown or stopped, closes everything.
-  /// Completes with void(error_code), never with an error, when none of raftkit's threads is left
-  /// in the embedder's code; also after a failure.
+  /// Refuses new requests, hands leadership over, and waits an election timeout for its commands.
+  /// Those that are sent get up to a request timeout more while the group is alive. The node then
+  /// finishes the writes and applications under way, and answers the rest with commit_unknown or
+  /// stopped. Completes with void(error_code), never with an error, when none of raftkit's threads
+  /// is left in the embedder's code; also after a failure.
   template <class CompletionToken>
   auto async_stop(CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(

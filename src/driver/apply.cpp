@@ -52,7 +52,10 @@ bool Driver::dispatch_batch(std::span<Entry> entries) {
     failover_.on_members_changed(*before);
     reports_.on_members_changed();
   }
-  if (!batch.own.empty()) publication_.check_level();
+  if (!batch.own.empty()) {
+    writes_.on_dispatched(batch.last.index);
+    publication_.check_level();
+  }
   announce(membership());
   newly_dispatched_bytes_ += bytes;
   retention_.schedule().on_dispatched(dispatched_.last.index, bytes);

@@ -89,7 +89,7 @@ void Driver::start() {
 void Driver::propose(Bytes command, ProposeHandler handler, const ProposalTerms& terms) {
   if (const auto refused = refusal_of_callers())
     return proposals_.refuse(std::move(handler), *refused);
-  if (is_state_full()) return proposals_.refuse(std::move(handler), Errc::out_of_space);
+  if (!takes_commands()) return proposals_.refuse(std::move(handler), Errc::out_of_space);
   if (terms.only_in && (!leads() || node_.term() != terms.only_in))
     return proposals_.refuse(std::move(handler), Errc::not_leader);
   proposals_.add({EntryType::normal, std::move(command)}, std::move(handler), terms);
@@ -233,6 +233,7 @@ void Driver::receive(Envelope envelope, StoreId store) {
   if (store != StoreId{0} && is_another(envelope.from, store)) return;
   if (is_fenced(envelope.from, envelope.term)) return;
   metrics_.add(CounterMetric::messages_received, 1);
+  if (life_.is_stopping()) heard_at_ = now_;
   if (!reports_.admit(envelope) || withholds(envelope)) return;
   if (repairs_.receive(envelope)) return;
   if (probation_.verdict() && probation_.bars(envelope.message)) return;
@@ -297,9 +298,9 @@ bool Driver::withholds(const Envelope& envelope) {
 void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
   if (!proposals_.is_new(envelope.from, request.tag)) return;
   ProposeResponse response{request.tag, std::nullopt};
-  const bool takes_commands = !is_state_full() && !is_leaving(envelope.from);
+  const bool may_be_commands = takes_commands() && !is_leaving(envelope.from);
   const auto fits = [&](const Proposal& each) {
-    return proposals_.fits(each.payload) && (takes_commands || each.type != EntryType::normal);
+    return proposals_.fits(each.payload) && (may_be_commands || each.type != EntryType::normal);
   };
   const bool is_change =
       std::ranges::count(request.proposals, EntryType::membership, &Proposal::type) > 0;
@@ -317,7 +318,7 @@ void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
 /// A new member waits with its commands, because its first snapshot could cover them and so hide
 /// their results.
 bool Driver::may_submit() const {
-  if (life_.is_about_to_end() || failover_.follows_departed_leader()) return false;
+  if (life_.is_about_to_end(now_) || failover_.follows_departed_leader()) return false;
   if (leads()) return true;
   return has_been_member() ? !is_leaving(options_.self.id)
                            : !proposals_.has_commands_under_way(true);
@@ -366,6 +367,12 @@ void Driver::log_has_room() {
 
 void Driver::set_state_full(bool is_full) {
   if (std::exchange(is_state_full_, is_full) != is_full) ports_.own().status_changed();
+}
+
+void Driver::set_shortage(Shortage shortage) {
+  if (std::exchange(shortage_, shortage) == shortage) return;
+  if (shortage != Shortage::none) proposals_.refuse_queued(Errc::out_of_space);
+  ports_.own().status_changed();
 }
 
 void Driver::complete_next_write() {

@@ -102,6 +102,8 @@ class Driver final : public DriverState,
   void log_has_room();
   /// Meanwhile the node takes no commands. It hands over as with any stalled state machine.
   void set_state_full(bool is_full);
+  /// Meanwhile the node takes no commands, neither its own nor forwarded ones.
+  void set_shortage(Shortage shortage);
   /// The state machine has been asked for a state to send, or has given it.
   void set_capturing(bool is_capturing) { is_capturing_ = is_capturing; }
   void fetched(FetchId id, Result<std::vector<Entry>> entries);
@@ -114,7 +116,8 @@ class Driver final : public DriverState,
   void flush();
 
   /// No new requests from now on; leadership is handed over if it is held. `done` is called when
-  /// that is settled, at the latest after one election timeout.
+  /// that is settled, at the latest after one election timeout. Only commands that are in a working
+  /// group's log, or on their way there, get a request timeout more.
   enum class HandOver : std::uint8_t { if_possible, skip };
   void begin_stop(base::UniqueFunction<void()> done, HandOver hand_over = HandOver::if_possible);
   /// Answers all callers that still wait. Nothing is sent or written any more.
@@ -280,6 +283,7 @@ class Driver final : public DriverState,
   HardState written_;  // the newest that was given to the log
   Seen seen_;
   Index heard_commit_;
+  std::uint64_t heard_at_ = 0;                 // the tick of the last message during a stop
   std::uint64_t refuses_directory_until_ = 0;  // in ticks; so long a refusal shows as a difference
   bool is_dismissed_ = false;                  // The others have removed this member.
   bool is_capturing_ = false;

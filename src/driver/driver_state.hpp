@@ -20,6 +20,13 @@ namespace raftkit::driver {
          one.learners == other.learners;
 }
 
+/// The lack of disk space in a group whose quorum needs a voter with a full disk.
+enum class Shortage : std::uint8_t {
+  none,
+  elsewhere,
+  here,  ///< This member writes into the reserve of its log.
+};
+
 /// Only Driver changes it, and it leads to none of the parts. Owner: driver.
 class DriverState {
  public:
@@ -57,6 +64,14 @@ class DriverState {
   [[nodiscard]] bool is_log_full() const { return is_log_full_; }
   /// Returns whether the state machine pauses for lack of disk space.
   [[nodiscard]] bool is_state_full() const { return is_state_full_; }
+  /// Returns whether this member's disk is full, although its log may go on.
+  [[nodiscard]] bool lacks_room() const {
+    return is_log_full_ || is_state_full_ || shortage_ == Shortage::here;
+  }
+  [[nodiscard]] Shortage shortage() const { return shortage_; }
+  [[nodiscard]] bool takes_commands() const {
+    return !is_state_full_ && shortage_ == Shortage::none;
+  }
   [[nodiscard]] bool is_connected(NodeId peer) const {
     return contacts_.connected().contains(peer);
   }
@@ -82,6 +97,7 @@ class DriverState {
   bool is_short_of_memory_ = false;
   bool is_log_full_ = false;
   bool is_state_full_ = false;
+  Shortage shortage_ = Shortage::none;
   bool is_new_;
   bool is_sound_;
   Index members_since_;

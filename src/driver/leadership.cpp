@@ -49,12 +49,19 @@ void Driver::settle_transfers() {
   settle_stop();
 }
 
-/// A stop would leave the outcome of the commands that are under way unknown.
+/// A stop would leave the outcome of the commands that are under way unknown. On slow disks they
+/// take longer than an election timeout, but heartbeats do not wait for a disk.
 void Driver::settle_stop() {
   if (life_.takes_requests()) return;
-  life_.tick(leads(),
-             !life_.failure() && proposals_.has_commands_under_way(soft_state().leader.has_value()),
-             now_);
+  const bool has_leader = soft_state().leader.has_value();
+  const bool has_commands = !life_.failure() && proposals_.has_commands_under_way(has_leader);
+  const bool is_in_touch =
+      has_leader && (now_ < heard_at_ + options_.raft.election_timeout_ticks / 2 ||
+                     membership()->voters.size() == 1);
+  const bool expects_results = has_commands && is_in_touch && !lacks_room() &&
+                               now_ < life_.deadline() + options_.request_timeout_ticks &&
+                               proposals_.has_commands_under_way(false);
+  life_.tick({leads(), has_commands, expects_results}, now_);
 }
 
 }  // namespace raftkit::driver

@@ -25,7 +25,8 @@ class Life {
     phase_ = Phase::stopping;
     return true;
   }
-  /// `done` is called when tick() finds nothing to wait for, or at the deadline.
+  /// `done` is called when tick() finds nothing to wait for, or at the deadline unless it expects
+  /// results.
   void hand_over(base::UniqueFunction<void()> done, std::uint64_t deadline, bool awaits_successor) {
     handed_over_ = std::move(done);
     deadline_ = deadline;
@@ -34,9 +35,15 @@ class Life {
   /// The node has lost the leadership, and a stop does not end before `until`.
   void linger(std::uint64_t until) { lingers_until_ = until; }
   [[nodiscard]] bool lingers(std::uint64_t now) const { return now < lingers_until_; }
-  void tick(bool is_leader, bool has_proposals, std::uint64_t now) {
-    const bool waits = has_proposals || (awaits_successor_ && (is_leader || lingers(now)));
-    if (phase_ == Phase::stopping && (!waits || now >= deadline_)) handed_over_();
+  struct Progress {
+    bool is_leader = false;
+    bool has_commands = false;     ///< queued, or under way
+    bool expects_results = false;  ///< of commands that a working leader has got
+  };
+  void tick(const Progress& seen, std::uint64_t now) {
+    const bool waits = seen.has_commands || (awaits_successor_ && (seen.is_leader || lingers(now)));
+    if (phase_ == Phase::stopping && (!waits || (now >= deadline_ && !seen.expects_results)))
+      handed_over_();
   }
   void end() { phase_ = Phase::over; }
   /// Calls the callback of hand_over() if it is still pending.
@@ -59,8 +66,11 @@ class Life {
   /// Returns true if the driver is neither stopping nor failed.
   [[nodiscard]] bool takes_requests() const { return phase_ == Phase::running && !failure_; }
   [[nodiscard]] bool is_stopping() const { return phase_ == Phase::stopping && !failure_; }
-  /// Returns whether the stop waits for nothing any more, and may end at any moment.
-  [[nodiscard]] bool is_about_to_end() const { return phase_ == Phase::stopping && !handed_over_; }
+  /// Returns whether the stop waits for nothing any more, or only for results.
+  [[nodiscard]] bool is_about_to_end(std::uint64_t now) const {
+    return phase_ == Phase::stopping && (!handed_over_ || now >= deadline_);
+  }
+  [[nodiscard]] std::uint64_t deadline() const { return deadline_; }
   [[nodiscard]] bool has_ended() const { return phase_ == Phase::over; }
   /// Returns true if the driver has failed or stopped, so that late completions must be ignored.
   [[nodiscard]] bool is_over() const { return failure_.has_value() || has_ended(); }

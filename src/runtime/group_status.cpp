@@ -23,7 +23,7 @@ void update_status(NodeStatus& status, const driver::Driver& driver, const RaftS
   status.commit = raft.commit;
   status.applied = driver.applied_index();
   status.membership = driver.membership();
-  status.log_full = driver.is_log_full() || driver.is_state_full();
+  status.log_full = driver.lacks_room();
   status.published = driver.is_published() && driver.is_sound();
   status.stalled = driver.handover().is_stalled();
   status.relies_on_witness = runs && raft.relies_on_witness;

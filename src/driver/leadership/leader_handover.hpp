@@ -1,6 +1,7 @@
 // The decision whether a leader hands its leadership over, and to which voter.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -63,6 +64,10 @@ class LeaderHandover {
     return is_unsound_ || log_.is_stalled() || state_machine_.is_late();
   }
   [[nodiscard]] bool is_stalled() const { return log_.is_stalled() || state_machine_.is_stalled(); }
+  /// Returns the ticks for which the log or the state machine has finished none of its work.
+  [[nodiscard]] std::uint64_t longest_wait() const {
+    return std::max(log_.waited(), state_machine_.waited());
+  }
   [[nodiscard]] bool is_log_stalled() const { return log_.is_stalled(); }
   /// Returns whether this leader cannot commit, because too few voters can write (C5).
   [[nodiscard]] bool is_blocked() const;

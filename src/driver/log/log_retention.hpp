@@ -51,6 +51,7 @@ class LogRetention {
   void fail_all(Errc reason);
 
   [[nodiscard]] Snapshotter& schedule() { return schedule_; }
+  [[nodiscard]] const Snapshotter& schedule() const { return schedule_; }
   [[nodiscard]] SnapshotFiles& files() { return files_; }
   [[nodiscard]] const SnapshotFiles& files() const { return files_; }
   [[nodiscard]] const SnapshotMeta& offered() const { return offered_; }

@@ -26,28 +26,31 @@ bool tells_commit_index(const Envelope& envelope) {
 void Writes::note_changes(const std::vector<Entry>& entries, Index commit) {
   for (const Entry& entry : entries) {
     if (entry.type == EntryType::membership && entry.id.index > commit)
-      uncommitted_changes_.insert_or_assign(entry.id.index, entry);
+      changes_.insert_or_assign(entry.id.index, entry);
   }
 }
 
 void Writes::sync_committed_changes(PersistBatch& batch, const MembershipPtr& membership) {
-  auto& changes = uncommitted_changes_;
-  if (batch.snapshot) changes.clear();
-  if (batch.truncate_from) changes.erase(changes.lower_bound(*batch.truncate_from), changes.end());
+  if (batch.snapshot) changes_.clear();
+  if (batch.truncate_from)
+    changes_.erase(changes_.lower_bound(*batch.truncate_from), changes_.end());
   note_changes(batch.append, Index{0});
   if (!batch.hard_state) return;
-  while (!changes.empty() && changes.begin()->first <= batch.hard_state->commit) {
+  for (auto next = changes_.upper_bound(committed_change_);
+       next != changes_.end() && next->first <= batch.hard_state->commit;
+       ++next) {
     const MembershipPtr before = syncing_change_ ? syncing_change_->after : membership;
-    const auto after = core::after_entry(before, changes.begin()->second);
+    const auto after = core::after_entry(before, next->second);
     syncing_change_ = {batch.id, after ? *after : before};
     if (!batch.needs_sync()) batch.sync_hard_state = true;
-    changes.erase(changes.begin());
+    committed_change_ = next->first;
   }
 }
 
+/// A change and its commit index may become durable in one write. The core hands the change over
+/// only in its next Ready, so it must still count then.
 MembershipPtr Writes::membership_to_come(MembershipPtr now) const {
-  if (syncing_change_) now = syncing_change_->after;
-  for (const auto& [index, change] : uncommitted_changes_) {
+  for (const auto& [index, change] : changes_) {
     if (auto after = core::after_entry(now, change)) now = *std::move(after);
   }
   return now;

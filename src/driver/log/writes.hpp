@@ -37,7 +37,9 @@ class Writes {
   /// Node 1 removes node 2, acknowledges that and loses power. Without the commit index it would
   /// start with two voters again, and wait for the vote of a node that has been shut down.
   void sync_committed_changes(PersistBatch& batch, const MembershipPtr& membership);
-  /// Returns what the changes in the log make of the membership `now`.
+  /// The changes up to `last` have taken effect.
+  void on_dispatched(Index last) { changes_.erase(changes_.begin(), changes_.upper_bound(last)); }
+  /// Returns what the changes in the log make of the membership `now`, which is the one in effect.
   [[nodiscard]] MembershipPtr membership_to_come(MembershipPtr now) const;
   [[nodiscard]] bool is_syncing_change() const { return syncing_change_.has_value(); }
   /// While that sync runs, returns the membership that the other members may have applied.
@@ -93,7 +95,8 @@ class Writes {
   std::list<Write> writes_;
   std::list<PersistId> unawaited_;
   std::vector<Envelope> withheld_;
-  std::map<Index, Entry> uncommitted_changes_;
+  std::map<Index, Entry> changes_;  // that have not taken effect
+  Index committed_change_;          // the last of them whose commit index was given to the log
   std::optional<SyncingChange> syncing_change_;
 };
 

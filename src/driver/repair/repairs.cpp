@@ -144,10 +144,15 @@ void Repairs::suspend_state_machine() {
   parts_.ports.own().apply({{}, {}, state_.dispatched().last, {}, true});
 }
 
+/// The only other copy may lag, and need this member's state to catch up. No comparison can have
+/// outvoted it since the members last changed, so its state need only fit this member's log. (R3)
 void Repairs::begin_repair(Error cause) {
-  repair_ = std::make_unique<Repair>(Repair{
-      .cause = std::move(cause),
-      .least = std::max({state_.dispatched().last.index, commit_at_start_, kBootstrap.index + 1})});
+  const std::vector<NodeId> others = other_copies();
+  const Index least = others.size() == 1 && state_.membership()->is_voter(others.front())
+                          ? std::max(state_.members_since(), parts_.retention.offered().last.index)
+                          : std::max(state_.dispatched().last.index, commit_at_start_);
+  repair_ = std::make_unique<Repair>(
+      Repair{.cause = std::move(cause), .least = std::max(least, kBootstrap.index + 1)});
 }
 
 void Repairs::stop_serving(Error cause) {

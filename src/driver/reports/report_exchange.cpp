@@ -175,7 +175,7 @@ MemberHealth ReportExchange::health_of(NodeId member) const {
   if (handover_.is_log_stalled()) return with(without_disk, Errc::timed_out);
   if (repairs_.is_damaged()) return with(Condition::unsound, Errc::damaged);
   if (own_snapshot_.error != Errc{}) return with(Condition::cannot_catch_up, own_snapshot_.error);
-  if (state_.is_state_full()) return with(Condition::busy, Errc::out_of_space);
+  if (state_.lacks_room()) return with(Condition::busy, Errc::out_of_space);
   if (handover_.is_stalled()) return with(Condition::busy, Errc::timed_out);
   return with(Condition::works, {});
 }

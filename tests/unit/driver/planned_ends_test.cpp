@@ -41,6 +41,29 @@ TEST_CASE("A stop waits for its commands, but only for an election timeout", "[d
   CHECK(answer->count == (is_stuck ? 0 : 1));
 }
 
+TEST_CASE("A stop waits for slow disks while it hears its group, but sends nothing new",
+          "[driver][stop]") {
+  Group group;
+  const std::uint64_t member = GENERATE(1U, 2U);
+  const bool is_hung = GENERATE(false, true);
+  bool may_end = false;
+  for (const std::uint64_t each : {1U, 2U, 3U})
+    group.hold(each, Port::disk);
+  const auto answer = group.propose(member, "a");
+  group.settle();
+  group.node(member).begin_stop([&] { may_end = true; }, driver::Driver::HandOver::skip);
+  group.tick_all(15);
+  CHECK_FALSE(may_end);
+
+  for (const std::uint64_t each : {1U, 2U, 3U}) {
+    if (!is_hung) group.resume(each, Port::disk);
+  }
+  group.tick_all(is_hung ? static_cast<int>(group.node(1).options().request_timeout_ticks) : 2);
+
+  CHECK(may_end);
+  CHECK(answer->code == (is_hung ? make_error_code(Errc::commit_unknown) : error_code()));
+}
+
 TEST_CASE("A stop that waits no longer sends no command to a new leader", "[driver][stop]") {
   DriverGroup group({});
   const auto answer = group.propose(2, "a");
@@ -70,6 +93,27 @@ TEST_CASE("No command of a member is appended behind its removal", "[driver][rem
   group.node(3).end_stop();
 
   CHECK(group.node(1).status().last == removal);
+  CHECK(answer->code == Errc::stopped);
+}
+
+TEST_CASE("A member whose slow disk stores its removal and the commit at once forwards nothing",
+          "[driver][removal]") {
+  Group group;
+  group.hold(3, Port::disk);
+  group.change(1, MemberOperation::remove, 3);
+  group.tick_all();
+  const auto answer = group.propose(3, "a");
+  group.is_lost = [](const Envelope& each) {
+    CHECK_FALSE(std::holds_alternative<ProposeRequest>(each.message));
+    return false;
+  };
+
+  FakePorts& ports = group.ports(3);
+  for (const PersistBatch& write : std::exchange(ports.writes, {}))
+    group.node(3).persisted(write.id, {});
+  group.settle();
+  group.node(3).end_stop();
+
   CHECK(answer->code == Errc::stopped);
 }
 

@@ -295,6 +295,14 @@ TEST_CASE("A dispute pauses a repair until it ends, or a command names the sourc
   CHECK(member.installs(3, 6));
 }
 
+TEST_CASE("Only the sole other copy may give a state from before the damage", "[driver][repair]") {
+  const std::uint64_t members = GENERATE(3U, 4U);  // One of them is a witness.
+  Follower replica(0, voters_with_witness(members, members));
+  replica.damage();
+
+  CHECK(replica.installs(2, 2) == (members == 3));
+}
+
 TEST_CASE("A repair turns to the other members when its named source is removed",
           "[driver][repair]") {
   Follower member(1, voters(5));
