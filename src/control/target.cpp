@@ -98,6 +98,10 @@ HostReport Target::make_report() const {
     const NodeStatus& status = group->status().latest();
     if (status.membership == nullptr) continue;
     ReplicaReport& replica = report.replicas[group->id()] = report_of(status);
+    const hub::HostedReplica* hosted = group->replica().hosted();
+    if (replica.problem.empty() && hosted != nullptr && !hosted->works(status.id))
+      replica.problem =
+          "the replica cannot write or cannot catch up. Its host's log has the reason";
     if (cluster != nullptr && cluster->is_left_behind(group->id())) {
       replica.is_left_behind = true;
       replica.leader = {};

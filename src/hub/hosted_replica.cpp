@@ -151,6 +151,28 @@ bool HostedReplica::has_quorum(Self self) const {
   });
 }
 
+bool HostedReplica::works(NodeId member) const {
+  const Links& links = context_.links;
+  const bool can_write = member == this->member()
+                             ? !links.says_cannot_write()
+                             : is_available(member) && !links.cannot_write(peers_.host_of(member));
+  return can_write && driver_->reports().health_of(member).works();
+}
+
+/// A host's beats do not tell a full disk from a hung one, and only a leader gets the reports that
+/// do. A replica with room must not refuse a command for a lack that is not certain.
+bool HostedReplica::needs_full_voter() const {
+  const bool is_full = context_.log.full().has_value();
+  const auto has_room = [&](NodeId voter) {
+    if (voter == member()) return !is_full;
+    const bool may_be_full =
+        is_full || driver_->reports().health_of(voter).error == Errc::out_of_space;
+    return is_available(voter) &&
+           !(may_be_full && context_.links.cannot_write(peers_.host_of(voter)));
+  };
+  return !core::is_quorum(*driver_->membership(), has_room) && has_quorum(Self::included);
+}
+
 // --- waking. SleepPolicy has the rules.
 
 void HostedReplica::set_state(State state) {

@@ -42,6 +42,11 @@ class HostedReplica final : public Replica {
   [[nodiscard]] Balancer& balancer() { return balancer_; }
   [[nodiscard]] bool is_available(NodeId member) const;
   [[nodiscard]] bool has_quorum(Self self) const;
+  /// Returns whether the member, which may be this one, can store and apply entries now. The
+  /// router, the placement and the status all judge a replica by this.
+  [[nodiscard]] bool works(NodeId member) const;
+  /// Returns whether the available voters are a quorum only with one whose disk is full.
+  [[nodiscard]] bool needs_full_voter() const;
   /// Checks that a member can be added on `host`. Errors: already_exists · not_supported.
   [[nodiscard]] Result<void> check_new_host(NodeId host) const;
 

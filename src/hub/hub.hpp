@@ -100,6 +100,9 @@ class Hub {
   [[nodiscard]] Replica* find(GroupId group) const;
   /// The replicas that still wait for their turn to stop claim no leadership from now on.
   void begin_stop() { context_.is_stopping = true; }
+  /// From now on the list of hosts writes into the reserve of a full log. So does any other group
+  /// whose quorum needs this host, but it takes no commands. The log must be a base::ReserveLog.
+  void open_reserve() { has_reserve_ = true; }
   [[nodiscard]] Links& links() { return context_.links; }
   /// Sends `inquire` to all hosts.
   void inquire(const Notice& notice) { context_.links.notify_all(notice); }
@@ -171,6 +174,7 @@ class Hub {
 
   // hub_log.cpp
   void tick_log();
+  void share_room();
   void end_compactions(const std::vector<LogCompaction>& compactions,
                        const MaintenanceReport& report);
   void free_log(const std::vector<LogHolder>& oldest, const Result<void>& moved);
@@ -185,6 +189,9 @@ class Hub {
   // the answer `absent`. A replica that does not know them yet could not tell them of its start.
   std::map<GroupId, std::map<NodeId, NodeId>> early_callers_;
   std::set<std::pair<GroupId, NodeId>> denied_;  // members told `absent` in this election timeout
+  std::set<GroupId> reserve_users_;
+  bool has_reserve_ = false;
+  bool has_shortage_ = false;  // in any group
   bool is_hung_ = false;
   bool was_unfit_ = false;
   bool could_not_write_ = false;  // as of the last tick

@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "raftkit/host_types.hpp"
+
 #include "base/origin.hpp"
 #include "hub/hub.hpp"
 
@@ -72,6 +74,32 @@ void Hub::tick_log() {
   const bool is_unfit = context_.log.is_unfit_to_lead();
   if (!std::exchange(was_unfit_, is_unfit) && is_unfit)
     for_each_hosted([](HostedReplica& replica) { replica.sleep().review(); });
+  if (has_reserve_ &&
+      (has_shortage_ || cannot_write || context_.links.knows_one_that_cannot_write()))
+    share_room();
+}
+
+/// All three disks of a group are full, and the operator adds a host. No replica could move there
+/// unless two of the full ones stored the change of the members.
+void Hub::share_room() {
+  using driver::Shortage;
+  const std::optional<Error>& full = context_.log.full();
+  std::set<GroupId> users;
+  has_shortage_ = false;
+  for_each_replica([&](Replica& replica) {
+    const bool is_list = replica.group() == kHostListGroup;
+    const bool is_short = has_reserve_ && !is_list && replica.hosted()->needs_full_voter();
+    const bool uses_reserve = has_reserve_ && full && (is_list || is_short);
+    if (uses_reserve) users.insert(replica.group());
+    has_shortage_ = has_shortage_ || is_short;
+    const Shortage where = full ? Shortage::here : Shortage::elsewhere;
+    const Shortage shortage = is_short ? where : Shortage::none;
+    if (replica.driver().shortage() != shortage) replica.input().set_shortage(shortage);
+    if (replica.driver().is_log_full() == (full && !uses_reserve)) return;
+    full && !uses_reserve ? replica.input().log_is_full(*full) : replica.input().log_has_room();
+    if (uses_reserve) replica.hosted()->sleep().catch_up();
+  });
+  if (users != reserve_users_) context_.ports.use_reserve(reserve_users_ = std::move(users));
 }
 
 void Hub::written(const WriteReport& report) {
@@ -144,14 +172,14 @@ void Hub::log_is_full(const Error& error) {
   keeper_.set_state(keeper_.log_bytes(), true);
   keeper_.hurry();
   context_.ports.observe({HostEvent::Kind::log_full, {}, error.message()});
-  for_each_replica([&error](Replica& replica) { replica.input().log_is_full(error); });
+  share_room();
 }
 
 void Hub::log_has_room() {
   context_.log.set_full(std::nullopt);
   keeper_.set_state(keeper_.log_bytes(), false);
   context_.ports.observe({HostEvent::Kind::log_has_room});
-  for_each_replica([](Replica& replica) { replica.input().log_has_room(); });
+  share_room();
 }
 
 void Hub::fail(const Error& error) {

@@ -296,6 +296,11 @@ bool Links::cannot_write(NodeId host) const {
   return link != nullptr && link->cannot_write;
 }
 
+bool Links::knows_one_that_cannot_write() const {
+  return std::ranges::any_of(
+      links_, [](const auto& each) { return each.second.cannot_write && each.second.heard_since; });
+}
+
 std::uint64_t Links::heard_ticks(NodeId host) const {
   const Link* link = find(host);
   return link != nullptr && link->heard_since ? now_ - *link->heard_since : 0;

@@ -89,6 +89,7 @@ class Links {
   /// Returns a foreign host that has sent a beat within the last few election timeouts.
   [[nodiscard]] std::optional<PeerAddress> foreign_caller() const;
   [[nodiscard]] bool cannot_write(NodeId host) const;
+  [[nodiscard]] bool knows_one_that_cannot_write() const;
   [[nodiscard]] bool says_cannot_write() const { return cannot_write_; }
   /// Returns the ticks for which the host has been heard without a break.
   [[nodiscard]] std::uint64_t heard_ticks(NodeId host) const;

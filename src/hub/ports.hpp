@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -58,6 +59,8 @@ class HostPorts : public base::Interface {
   virtual void wake_disk() = 0;
   /// Retries the writes that are held because the disk was full, if there are any.
   virtual void try_held() = 0;
+  /// Lets the writes of these groups, and of no others, pass while the disk is full.
+  virtual void use_reserve(const std::set<GroupId>& /*groups*/) {}
   /// When all earlier writes are done or held, drops the held ones of the released groups, and
   /// calls hub::carry_out(). Ends in Hub::maintained().
   virtual void maintain(LogMaintenance maintenance) = 0;

@@ -2,7 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
+#include <map>
 #include <utility>
+
+#include "raftkit/host_types.hpp"
 
 #include "base/no_throw.hpp"
 
@@ -14,6 +18,7 @@ DiskWorker::DiskWorker(LogStorage& log,
                        DiskWorkerOptions options)
     : log_(log),
       shared_(options.shared),
+      reserve_(dynamic_cast<base::ReserveLog*>(&log)),
       metrics_(metrics),
       reports_(std::move(reports)),
       worker_("raftkit-disk",
@@ -33,12 +38,12 @@ void DiskWorker::work(std::vector<Job>& jobs) {
       worker_.take_next(jobs);
       next = 0;
     } else {
-      if (!is_full_) write_all();
+      is_full_ ? write_into_reserve() : write_all();
       std::get<std::function<void()>>(job)();
       has_paused = true;
     }
   }
-  if (!is_full_) write_all();
+  is_full_ ? write_into_reserve() : write_all();
 }
 
 void DiskWorker::maintain(hub::LogMaintenance maintenance) {
@@ -58,43 +63,84 @@ void DiskWorker::maintain(hub::LogMaintenance maintenance) {
 
 void DiskWorker::write_all() {
   constexpr std::size_t most_spare_writes = 256;
+  // The reserve may have taken the very write that would show that the disk is still full.
+  if (is_full_ && health_ && !reserve_users_.empty()) {
+    if (auto room = reserve_->check_room(); !room) return reports_.is_full(std::move(room).error());
+  }
+  const bool was_full = std::exchange(is_full_, false);
   if (!writes_.empty()) {
-    auto skipped = health_ ? write_log() : health_.error();
+    auto skipped = health_ ? write_log(writes_) : health_.error();
     if (!skipped && skipped.error() == Errc::out_of_space) {
       is_full_ = true;
       return reports_.is_full(std::move(skipped).error());
     }
-    if (!skipped) health_ = skipped.error();
-    hub::WriteReport report{{}, health_, skipped ? *std::move(skipped) : std::vector<GroupId>()};
-    report.batches.reserve(writes_.size());
-    for (const PersistBatch& batch : writes_)
-      report.batches.push_back({batch.group, batch.id, batch.needs_sync()});
+    report(writes_, std::move(skipped));
     writes_.clear();
     if (writes_.capacity() > most_spare_writes) writes_.shrink_to_fit();
-    if (shared_ != nullptr && health_) report.log_bytes = shared_->used_bytes();
-    reports_.written(std::move(report));
   }
-  if (std::exchange(is_full_, false)) reports_.has_room();
+  commands_in_reserve_ = 0;
+  if (was_full) reports_.has_room();
+}
+
+/// A change of the members must follow the commands that were under way when the disk filled. But
+/// a follower that is far behind must not take the room that the state machines need.
+void DiskWorker::write_into_reserve() {
+  constexpr std::uint64_t most_command_bytes = std::uint64_t{8} << 20;
+  if (reserve_users_.empty() || !health_) return;
+  std::map<GroupId, std::uint64_t> groups;
+  for (const PersistBatch& batch : writes_) {
+    if (!reserve_users_.contains(batch.group)) continue;
+    groups[batch.group] += batch.group == kHostListGroup ? 0 : base::command_bytes({&batch, 1});
+  }
+  std::uint64_t used = commands_in_reserve_;
+  std::vector<PersistBatch> chosen;
+  std::erase_if(groups, [&used](const std::pair<const GroupId, std::uint64_t>& each) {
+    const bool fits = used + each.second <= most_command_bytes;
+    used += fits ? each.second : 0;
+    return !fits;
+  });
+  const auto is_chosen = [&groups](const PersistBatch& each) {
+    return groups.contains(each.group);
+  };
+  std::ranges::copy_if(writes_, std::back_inserter(chosen), is_chosen);
+  if (chosen.empty()) return;
+  auto skipped = write_log(chosen);
+  if (!skipped && skipped.error() == Errc::out_of_space) return;
+  commands_in_reserve_ = used;
+  std::erase_if(writes_, is_chosen);
+  report(chosen, std::move(skipped));
+}
+
+void DiskWorker::report(const std::vector<PersistBatch>& batches,
+                        Result<std::vector<GroupId>> skipped) {
+  if (!skipped) health_ = skipped.error();
+  hub::WriteReport report{{}, health_, skipped ? *std::move(skipped) : std::vector<GroupId>()};
+  report.batches.reserve(batches.size());
+  for (const PersistBatch& batch : batches)
+    report.batches.push_back({batch.group, batch.id, batch.needs_sync()});
+  if (shared_ != nullptr && health_) report.log_bytes = shared_->used_bytes();
+  reports_.written(std::move(report));
 }
 
 /// Returns the groups whose writes were skipped, as SharedLog::write_groups() does.
-Result<std::vector<GroupId>> DiskWorker::write_log() {
+Result<std::vector<GroupId>> DiskWorker::write_log(const std::vector<PersistBatch>& batches) {
   const auto begin = std::chrono::steady_clock::now();
-  auto outcome = base::no_throw(Errc::storage_failed, [this]() -> Result<std::vector<GroupId>> {
-    if (shared_ != nullptr) return shared_->write_groups(writes_);
-    if (auto written = log_.write(writes_); !written) return std::move(written).error();
+  auto outcome = base::no_throw(Errc::storage_failed, [&]() -> Result<std::vector<GroupId>> {
+    if (is_full_) return reserve_->write_into_reserve(batches);
+    if (shared_ != nullptr) return shared_->write_groups(batches);
+    if (auto written = log_.write(batches); !written) return std::move(written).error();
     return std::vector<GroupId>();
   });
   if (!outcome && outcome.error() == Errc::out_of_space) return outcome;
   const auto time = std::chrono::steady_clock::now() - begin;
   reports_.took(time);
   const std::chrono::duration<double> took = time;
-  if (std::ranges::any_of(writes_, &PersistBatch::needs_sync)) {
+  if (std::ranges::any_of(batches, &PersistBatch::needs_sync)) {
     metrics_.add(CounterMetric::log_syncs, 1);
     metrics_.observe(HistogramMetric::log_write, took.count());
   }
   std::size_t bytes = 0;
-  for (const PersistBatch& batch : writes_) {
+  for (const PersistBatch& batch : batches) {
     for (const Entry& entry : batch.append)
       bytes += entry.payload.size();
   }

@@ -2,13 +2,16 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
+#include <set>
 #include <variant>
 #include <vector>
 
 #include "raftkit/log_storage.hpp"
 #include "raftkit/metrics_sink.hpp"
 
+#include "base/reserve_log.hpp"
 #include "base/worker.hpp"
 #include "hub/hub.hpp"
 #include "hub/log_maintenance.hpp"
@@ -23,7 +26,7 @@ struct DiskWorkerOptions {
 
 /// All writes that have gathered share one fsync. A write that finds the disk full has changed
 /// nothing, so the worker holds it, with all later ones, until a retry succeeds. Maintenance frees
-/// disk space, so it passes them.
+/// disk space, so it passes them. So do the writes of the groups that may use the log's reserve.
 ///
 /// After any other failure it is unknown what is durable. The worker then stops using the log, and
 /// fails all later jobs with the same error. raftkit's own logs also refuse writes after a failed
@@ -56,6 +59,10 @@ class DiskWorker {
   void try_held() {
     when_drained([this] { write_all(); });
   }
+  /// As hub::HostPorts::use_reserve(). The log must be a base::ReserveLog.
+  void use_reserve(std::set<GroupId> groups) {
+    when_drained([this, groups = std::move(groups)] { reserve_users_ = groups; });
+  }
   /// As hub::HostPorts::maintain().
   void maintain(hub::LogMaintenance maintenance);
   /// Called when everything asked for before is done or held.
@@ -67,15 +74,20 @@ class DiskWorker {
 
   void work(std::vector<Job>& jobs);
   void write_all();
-  [[nodiscard]] Result<std::vector<GroupId>> write_log();
+  void write_into_reserve();
+  [[nodiscard]] Result<std::vector<GroupId>> write_log(const std::vector<PersistBatch>& batches);
+  void report(const std::vector<PersistBatch>& batches, Result<std::vector<GroupId>> skipped);
 
   LogStorage& log_;
   SharedLog* shared_;
+  base::ReserveLog* reserve_;  // may be null
   MetricsSink& metrics_;
   Reports reports_;
-  // The worker alone uses these three.
+  // The worker alone uses what follows.
   std::vector<PersistBatch> writes_;  // that have gathered, or are held
   bool is_full_ = false;
+  std::set<GroupId> reserve_users_;
+  std::uint64_t commands_in_reserve_ = 0;  // in bytes, since the disk became full
   Result<void> health_;
   base::Worker<Job> worker_;  // last: its thread uses the others
 };

@@ -185,6 +185,7 @@ class Engine final : private hub::HostPorts,
   void write(PersistBatch batch) override;
   void wake_disk() override { disk_.wake(); }
   void try_held() override { disk_.try_held(); }
+  void use_reserve(const std::set<GroupId>& groups) override { disk_.use_reserve(groups); }
   void maintain(hub::LogMaintenance maintenance) override;
   void set_alarm(std::uint32_t milliseconds) override;
   void failed(const Error& error) override;

@@ -362,8 +362,10 @@ void ReplicaOwner::doubt(const ReplicaId& replica, const driver::StoredMember& k
   add_mark(inquiry, known.mark, {});
 }
 
+/// A replica whose disk is full cannot store its removal, and keeps the leader that it has had.
 void ReplicaOwner::on_status(const NodeStatus& status) {
-  if (status.leader && (status.membership->contains(status.id) || status.commit == Index{0})) {
+  if (status.leader && !status.log_full && !status.stalled &&
+      (status.membership->contains(status.id) || status.commit == Index{0})) {
     doubts_.erase(status.group);
     return;
   }

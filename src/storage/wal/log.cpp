@@ -7,6 +7,7 @@
 
 #include "raftkit/shared_log.hpp"
 
+#include "base/reserve_log.hpp"
 #include "storage/log_changes.hpp"
 #include "storage/room.hpp"
 #include "storage/wal/reading.hpp"
@@ -30,7 +31,7 @@ Result<void> check_batch_size(const PersistBatch& batch) {
 }
 
 /// load and read: any thread. Everything else runs on the writing thread.
-class WalLog final : public LogStorage, public SharedLog {
+class WalLog final : public LogStorage, public SharedLog, public base::ReserveLog {
  public:
   WalLog(Disk& disk, WalLogOptions options, WalInternals internals, std::unique_ptr<FileLock> lock)
       : lock_(std::move(lock)), chain_(disk, std::move(options), std::move(internals), index_) {}
@@ -58,7 +59,7 @@ class WalLog final : public LogStorage, public SharedLog {
   }
 
   Result<void> write(std::span<const PersistBatch> batches) override {
-    if (auto ready = check_writable(entry_bytes(batches) > 0); !ready) return ready;
+    if (auto ready = check_writable(base::command_bytes(batches) > 0); !ready) return ready;
     Change change = begin_change();
     // A single Node's log is freed by snapshots, so a truncation need not try.
     change.may_free = !index_.is_single();
@@ -127,14 +128,8 @@ class WalLog final : public LogStorage, public SharedLog {
   }
 
   Result<std::vector<GroupId>> write_groups(std::span<const PersistBatch> batches) override {
-    if (auto ready = check_writable(entry_bytes(batches) > 0); !ready) return ready.error();
-    Change change = begin_change();
-    auto skipped =
-        skipped_.select(batches, [&](const PersistBatch& batch) { return add(batch, change); });
-    if (auto committed = commit(change); !committed) return committed.error();
-    // Only now, because the caller repeats a refused call, whose good batches must still count.
-    skipped_.add(skipped);
-    return skipped;
+    if (auto ready = check_writable(base::command_bytes(batches) > 0); !ready) return ready.error();
+    return write_into_reserve(batches);
   }
 
   Result<std::vector<GroupId>> compact_groups(std::span<const LogCompaction> compactions) override {
@@ -182,6 +177,21 @@ class WalLog final : public LogStorage, public SharedLog {
     return index_.holders_of(chain_.oldest_sequence());
   }
 
+  // --- ReserveLog
+
+  Result<void> check_room() override { return chain_.check_reserve(); }
+
+  Result<std::vector<GroupId>> write_into_reserve(std::span<const PersistBatch> batches) override {
+    if (const auto failure = chain_.failure()) return *failure;
+    Change change = begin_change();
+    auto skipped =
+        skipped_.select(batches, [&](const PersistBatch& batch) { return add(batch, change); });
+    if (auto committed = commit(change); !committed) return committed.error();
+    // Only now, because the caller repeats a refused call, whose good batches must still count.
+    skipped_.add(skipped);
+    return skipped;
+  }
+
  private:
   /// A batch whose record is in frames_. The offsets count from the first frame.
   struct Encoded {
@@ -202,7 +212,8 @@ class WalLog final : public LogStorage, public SharedLog {
 
   // --- writing
 
-  /// A call that makes the log grow must leave the device's reserve to others.
+  /// A call that makes the log grow must leave the device's reserve to others. The few entries of
+  /// raftkit's own do not count, so that a member can start and be elected on a full disk.
   Result<void> check_writable(bool grows) {
     if (const auto failure = chain_.failure()) return *failure;
     return grows ? chain_.check_reserve() : Result<void>();
