@@ -42,10 +42,10 @@ class RocksDbPool {
   static constexpr std::size_t kDefaultBytes = std::size_t{512} << 20;
 
   /// Makes a pool that limits the memory to `limit_bytes`, or to 16 MiB if that is more. The cache
-  /// and the memtables get three eighths each, and the rest is left for flushes and compactions.
+  /// gets three eighths, and the memtables with the copies of their writes get half.
   explicit RocksDbPool(std::size_t limit_bytes);
 
-  /// Returns the memory that the cache and the memtables take now.
+  /// Returns the memory that the cache, the memtables and their copies take now.
   [[nodiscard]] std::size_t used_bytes() const;
 
  private:
@@ -111,9 +111,9 @@ class RocksDbStateMachine : public StateMachine {
   ~RocksDbStateMachine() override;
 
   /// Returns the database, on any thread. Keep the result for one read: it stays open even if a
-  /// snapshot replaces it meanwhile. Inside Replica::read_in_parallel(), its Get(), MultiGet(),
-  /// NewIterator() and NewIterators() all see the state at the start of the read. Throws
-  /// StateDamaged if the database could not be opened.
+  /// snapshot or a background error makes raftkit replace it meanwhile. Inside
+  /// Replica::read_in_parallel(), its Get(), MultiGet(), NewIterator() and NewIterators() all see
+  /// the state at the start of the read. Throws StateDamaged if the database could not be opened.
   [[nodiscard]] std::shared_ptr<const Database> database() const;
 
   /// Returns true for a success, and false if a key was not found. Throws StateDamaged for a wrong

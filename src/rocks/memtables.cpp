@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <rocksdb/write_buffer_manager.h>
 #include <utility>
 
 #include "base/no_throw.hpp"
@@ -20,6 +21,14 @@ std::size_t smallest_write_buffer(const Settings& settings) {
   return bytes;
 }
 
+/// Returns what memtables may take beyond their data. RocksDB's own arenas are at most a mebibyte.
+std::size_t arena_bytes_of(const Settings& settings) {
+  std::size_t bytes = 0;
+  for (const auto& [name, family] : settings.families)
+    bytes += family.arena_block_size == 0 ? kMebibyte : family.arena_block_size;
+  return bytes;
+}
+
 }  // namespace
 
 Memtables::Memtables(std::shared_ptr<Pool> pool,
@@ -31,8 +40,12 @@ Memtables::Memtables(std::shared_ptr<Pool> pool,
       disk_(disk),
       most_held_bytes_(
           std::min(smallest_write_buffer(database_->settings()), pool_->memtable_limit_) / 4),
+      arena_bytes_(arena_bytes_of(database_->settings())),
       applied_(applied),
-      sealed_up_to_(applied) {
+      sealed_up_to_(applied),
+      durable_(applied) {
+  if (database_->settings().overlay != nullptr)
+    fail({Errc::out_of_space, database_->directory() + ": RocksDB has no disk space"});
   {
     const Lock lock(pool_->mutex_);
     pool_->add(*this);
@@ -43,8 +56,10 @@ Memtables::Memtables(std::shared_ptr<Pool> pool,
 Memtables::~Memtables() {
   settle();
   database_->set_observer(nullptr);
+  // A flush that fails holds one of RocksDB's shared threads for a second.
+  if (needs_reopening() || !check_room_to_flush()) database_->abandon();
   Lock lock(pool_->mutex_);
-  pool_->has_changed_.wait(lock, [this] { return !is_busy_ && pool_->in_review_ != this; });
+  pool_->has_changed_.wait(lock, [this] { return !is_busy_ && !is_in_review_; });
   note_sealed();
   for (const Sealed& each : sealed_)
     pool_->all_bytes_ -= each.bytes;
@@ -71,6 +86,20 @@ std::size_t Memtables::limit() const {
   return std::min<std::uint64_t>(pool_->memtable_limit_, free_bytes_ / 4 + kMebibyte);
 }
 
+/// The manager counts whole arenas, and so far more than the pool if many memtables are small. At
+/// its limit it may stall all writers, although nothing is being flushed. If the program's other
+/// databases fill it, a flush after each command would not help.
+bool Memtables::crowds_manager() const {
+  const auto& manager = database_->settings().database.write_buffer_manager;
+  if (manager == nullptr || !manager->enabled() ||
+      manager->mutable_memtable_memory_usage() <= manager->buffer_size() / 4 * 3)
+    return false;
+  std::size_t own_bytes = pool_->open_bytes_;
+  for (const Memtables* member : pool_->members_)
+    own_bytes += member->open_bytes_ == 0 ? 0 : member->arena_bytes_;
+  return own_bytes >= manager->buffer_size() / 8;
+}
+
 /// Only a write shows whether RocksDB's error is one that stops all writes.
 Result<void> Memtables::check_takes_writes() {
   Lock lock(pool_->mutex_);
@@ -89,6 +118,7 @@ Result<void> Memtables::write(rocksdb::WriteBatch& batch, Index applied) {
     bytes_until_look_ = bytes + kMebibyte / 4;
   }
   bytes_until_look_ -= bytes;
+  std::string copy = batch.Data();
 
   Lock lock(pool_->mutex_);
   pool_->has_changed_.wait(lock, [&] {
@@ -96,19 +126,21 @@ Result<void> Memtables::write(rocksdb::WriteBatch& batch, Index applied) {
            !(pool_->all_bytes_ > limit() && pool_->is_flushing());
   });
   if (auto written = alone(lock, [&] { return database_->write(batch); }); !written) {
-    if (written.error() == Errc::out_of_space) health_ = written;
+    if (written.error() == Errc::out_of_space) fail(written.error());
     pool_->schedule(*this);
     return written;
   }
   applied_ = applied;
+  open_writes_.emplace_back(applied, std::move(copy));
   is_stalled_ = false;
   open_bytes_ += bytes;
   pool_->open_bytes_ += bytes;
   pool_->all_bytes_ += bytes;
   seal_for_waiters(lock);
-  while (pool_->open_bytes_ > limit() / 4 * 3) {
+  while (pool_->open_bytes_ > limit() / 4 * 3 || crowds_manager()) {
     // A busy database's own writer comes here next, unless RocksDB stalls it.
-    Memtables* const largest = pool_->largest(/*skips_busy=*/pool_->open_bytes_ > limit());
+    Memtables* const largest =
+        pool_->largest(/*skips_busy=*/pool_->open_bytes_ > limit() || crowds_manager());
     if (largest == nullptr || largest->is_busy_) break;
     largest->seal(lock);
   }
@@ -128,14 +160,20 @@ Result<void> Memtables::check_room(std::size_t bytes) const {
 
 void Memtables::seal(Lock& lock) {
   const std::size_t needed = pool_->all_bytes_ - pool_->open_bytes_ + open_bytes_;
+  Result<void> room;
   const auto sealed = alone(lock, [&] {
-    const auto room = check_room(needed);
+    room = check_room(needed);
     return room ? database_->seal() : room;
   });
   is_stalled_ = !sealed && sealed.error() == Errc::overloaded;
   if (is_stalled_) return;
-  if (sealed) note_sealed();
-  if (health_) health_ = sealed;
+  if (sealed) {
+    note_sealed();
+  } else if (room) {
+    fail(sealed.error());
+  } else if (health_) {
+    health_ = room;
+  }
   pool_->schedule(*this);
 }
 
@@ -148,7 +186,7 @@ void Memtables::seal_for_waiters(Lock& lock) {
 void Memtables::note_sealed() {
   if (open_bytes_ == 0) return;
   pool_->open_bytes_ -= open_bytes_;
-  sealed_.push_back({applied_, std::exchange(open_bytes_, 0)});
+  sealed_.push_back({applied_, std::exchange(open_bytes_, 0), std::exchange(open_writes_, {})});
   sealed_up_to_ = applied_;
 }
 
@@ -171,7 +209,53 @@ void Memtables::sync_and_hold(Done done) {
 
 void Memtables::settle() {
   Lock lock(pool_->mutex_);
-  pool_->has_changed_.wait(lock, [this] { return waiters_.empty() && pool_->in_review_ != this; });
+  pool_->has_changed_.wait(lock, [this] { return waiters_.empty() && !is_in_review_; });
+}
+
+// --- failures
+
+/// Damage is never forgotten, whatever fails after it.
+void Memtables::fail(const Error& error) {
+  if (health_ || health_.error() != Errc::damaged) health_ = error;
+  has_failed_ = true;
+}
+
+bool Memtables::needs_reopening() {
+  const Lock lock(pool_->mutex_);
+  return has_failed_ &&
+         (health_.error() == Errc::out_of_space || health_.error() == Errc::io_error);
+}
+
+std::size_t Memtables::unflushed_bytes() const {
+  std::size_t bytes = open_bytes_;
+  for (const Sealed& each : sealed_)
+    bytes += each.bytes;
+  return bytes;
+}
+
+Result<void> Memtables::check_room_to_flush() {
+  Lock lock(pool_->mutex_);
+  const std::size_t bytes = unflushed_bytes();
+  lock.unlock();
+  return check_room(bytes);
+}
+
+Result<void> Memtables::repeat_writes(const OpenDatabase& successor, Index its_applied) {
+  Lock lock(pool_->mutex_);
+  pool_->has_changed_.wait(lock, [this] { return !is_busy_ && !is_in_review_; });
+  if (its_applied < durable_)
+    return Error(Errc::damaged, database_->directory() + " has lost writes that were flushed");
+  note_sealed();
+  return alone(lock, [&]() -> Result<void> {
+    for (const Sealed& sealed : sealed_) {
+      for (const auto& [index, data] : sealed.writes) {
+        if (index <= its_applied) continue;
+        rocksdb::WriteBatch batch(data);
+        if (auto written = successor.write(batch); !written) return written;
+      }
+    }
+    return {};
+  });
 }
 
 // --- RocksDB's events
@@ -188,42 +272,42 @@ void Memtables::on_flushed() {
 
 void Memtables::on_failed(const Error& error) {
   const Lock lock(pool_->mutex_);
-  health_ = error;
+  fail(error);
   pool_->schedule(*this);
 }
 
-// --- the pool's thread
+// --- the pool's threads
 
-void Memtables::plan_resumption() {
-  is_resumption_due_ = lacks_room();
-  if (std::exchange(is_stalled_, false) || is_resumption_due_) pool_->schedule(*this);
+void Memtables::plan_retry() {
+  is_retry_due_ = lacks_room();
+  if (std::exchange(is_stalled_, false) || is_retry_due_) pool_->schedule(*this);
 }
 
-/// A write of a database that has failed does not stall, so the wait is short.
-void Memtables::resume(Lock& lock) {
-  pool_->has_changed_.wait(lock, [this] { return !is_busy_; });
-  if (is_held_) return;
-  std::size_t needed = open_bytes_;
-  for (const Sealed& each : sealed_)
-    needed += each.bytes;
-  health_ = {};  // A new failure may come before the call returns.
-  const auto resumed = alone(lock, [&] {
-    const auto room = check_room(needed);
-    return room ? result_of(database_->db->Resume()) : room;
-  });
-  if (health_) health_ = resumed;
+/// A failed database keeps its copies, which repeat_writes() may be reading.
+void Memtables::forget_durable(Lock& lock, Index durable) {
+  if (has_failed_) return;
+  durable_ = std::max(durable_, durable);
+  std::vector<Writes> unneeded;
+  for (; !sealed_.empty() && sealed_.front().last <= durable; sealed_.pop_front()) {
+    pool_->all_bytes_ -= sealed_.front().bytes;
+    unneeded.push_back(std::move(sealed_.front().writes));
+  }
+  lock.unlock();
+  unneeded.clear();
+  lock.lock();
 }
 
 /// The files themselves say what is durable, so no event can claim too much.
 void Memtables::review(Lock& lock) {
-  if (std::exchange(is_resumption_due_, false)) resume(lock);
+  const bool retries = std::exchange(is_retry_due_, false);
+  const std::size_t unflushed = unflushed_bytes();
   lock.unlock();
+  const bool has_room = retries && check_room(unflushed);
   const Result<Index> read = database_->applied(rocksdb::kPersistedTier);
   lock.lock();
-  if (!read) health_ = read.error();
+  if (has_room && lacks_room()) health_ = {};
+  read ? forget_durable(lock, *read) : fail(read.error());
   const auto is_durable = [&](Index index) { return read && index <= *read; };
-  for (; !sealed_.empty() && is_durable(sealed_.front().last); sealed_.pop_front())
-    pool_->all_bytes_ -= sealed_.front().bytes;
   pool_->has_changed_.notify_all();
   while (!waiters_.empty() && (is_durable(waiters_.front().index) || !health_)) {
     Waiter waiter = std::move(waiters_.front());

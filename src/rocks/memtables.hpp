@@ -6,6 +6,9 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "raftkit/disk.hpp"
 
@@ -15,10 +18,12 @@
 namespace raftkit::rocks {
 
 /// Counts them for the pool, and decides when they are flushed. To *seal* the memtables only starts
-/// their flush, so any thread may do it. Owner: the state machine's thread, for the public methods.
+/// their flush, so any thread may do it. It keeps a copy of each write until that is durable, for
+/// the database that replaces a failed one. Owner: the state machine's thread, for the public
+/// methods.
 class Memtables final : private OpenDatabase::Observer {
  public:
-  /// Gets the durable index, on the pool's thread.
+  /// Gets the durable index, on a thread of the pool.
   using Done = std::function<void(Result<Index>)>;
 
   /// Everything up to `applied` is durable.
@@ -43,12 +48,21 @@ class Memtables final : private OpenDatabase::Observer {
   /// Waits until all syncs are answered.
   void settle();
 
+  /// Returns whether RocksDB has an error that a new database on the same files may not have.
+  [[nodiscard]] bool needs_reopening();
+  /// Checks that the disk has room for what is not durable. Errors: out_of_space.
+  [[nodiscard]] Result<void> check_room_to_flush();
+  /// Repeats the writes that `successor` lacks. The database must be abandoned and settled.
+  [[nodiscard]] Result<void> repeat_writes(const OpenDatabase& successor, Index its_applied);
+
  private:
   friend class Pool;
   using Lock = std::unique_lock<std::mutex>;
+  using Writes = std::vector<std::pair<Index, std::string>>;
   struct Sealed {
     Index last;
     std::size_t bytes = 0;
+    Writes writes;
   };
   struct Waiter {
     Index index;
@@ -65,9 +79,10 @@ class Memtables final : private OpenDatabase::Observer {
     return is_held_ || is_stalled_ || !health_ ? 0 : open_bytes_;
   }
   [[nodiscard]] bool is_flushing() const { return health_ && !sealed_.empty(); }
-  [[nodiscard]] bool lacks_room() const {
-    return !health_ && health_.error() == Errc::out_of_space;
-  }
+  [[nodiscard]] bool lacks_room() const { return !health_ && !has_failed_; }
+  [[nodiscard]] std::size_t unflushed_bytes() const;
+  [[nodiscard]] bool crowds_manager() const;
+  void fail(const Error& error);
   /// Returns the limit for the memtables of the whole pool.
   [[nodiscard]] std::size_t limit() const;
   /// Runs `call` without the lock, while no other thread writes or seals.
@@ -77,27 +92,32 @@ class Memtables final : private OpenDatabase::Observer {
   void seal(Lock& lock);
   void seal_for_waiters(Lock& lock);
   void note_sealed();
-  void plan_resumption();
-  void resume(Lock& lock);
+  void plan_retry();
+  void forget_durable(Lock& lock, Index durable);
   void review(Lock& lock);
 
   const std::shared_ptr<Pool> pool_;
   const std::shared_ptr<OpenDatabase> database_;
   storage::Disk& disk_;
   const std::size_t most_held_bytes_;  // With more, RocksDB might flush by itself.
-  std::uint64_t free_bytes_ = 0;       // of the disk; only the owner uses this and the next one
+  const std::size_t arena_bytes_;
+  std::uint64_t free_bytes_ = 0;  // of the disk; only the owner uses this and the next one
   std::size_t bytes_until_look_ = 0;
 
   Index applied_;
   Index sealed_up_to_;
+  Index durable_;
   std::size_t open_bytes_ = 0;
+  Writes open_writes_;
   std::deque<Sealed> sealed_;
   std::deque<Waiter> waiters_;
-  Result<void> health_;  // why it cannot flush
+  Result<void> health_;      // why it cannot flush
+  bool has_failed_ = false;  // Otherwise the only trouble can be that a flush would not fit.
   bool is_busy_ = false;
+  bool is_in_review_ = false;
   bool is_held_ = false;
   bool is_stalled_ = false;  // RocksDB refuses a flush while it stops writes for its compactions.
-  bool is_resumption_due_ = false;
+  bool is_retry_due_ = false;
 };
 
 }  // namespace raftkit::rocks

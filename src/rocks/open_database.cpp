@@ -1,6 +1,7 @@
 #include "rocks/open_database.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <charconv>
 #include <limits>
 #include <mutex>
@@ -32,19 +33,22 @@ class OpenDatabase::Listener final : public rocksdb::EventListener {
     const std::lock_guard lock(mutex_);
     if (observer_ != nullptr) observer_->on_flushed();
   }
-  void OnBackgroundError(rocksdb::BackgroundErrorReason /*reason*/,
-                         rocksdb::Status* status) override {
+  /// After a soft error RocksDB would begin further flushes, which can wait for ever.
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override {
+    if (!status->ok()) *status = rocksdb::Status(*status, rocksdb::Status::kFatalError);
+    if (reason == rocksdb::BackgroundErrorReason::kCompaction) has_failed_compaction = true;
     const std::lock_guard lock(mutex_);
     const auto outcome = result_of(*status);
     if (observer_ == nullptr) early_failure_ = outcome;
     if (observer_ != nullptr && !outcome) observer_->on_failed(outcome.error());
   }
-  /// RocksDB would wait until a whole write buffer fits, however little it has to flush.
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason /*reason*/,
                             rocksdb::Status /*status*/,
                             bool* recovers) override {
     *recovers = false;
   }
+
+  std::atomic<bool> has_failed_compaction = false;
 
  private:
   std::mutex mutex_;  // guards what follows, and is held during the observer's calls
@@ -61,7 +65,7 @@ Result<std::shared_ptr<OpenDatabase>> OpenDatabase::open(
   self->listener_ = std::make_shared<Listener>();
   settings.database.listeners.push_back(self->listener_);
   for (auto& [name, family] : settings.families) {
-    if (has_filter(family)) family.disable_auto_compactions = true;
+    if (self->postpones(family)) family.disable_auto_compactions = true;
   }
 #if ROCKSDB_MAJOR >= 10
   const auto status = rocksdb::DB::Open(
@@ -101,11 +105,10 @@ Result<void> OpenDatabase::check_stand_ins() const {
   return {};
 }
 
-Result<void> OpenDatabase::start_filters() const {
+Result<void> OpenDatabase::start_compactions() const {
   std::vector<rocksdb::ColumnFamilyHandle*> waiting;
   for (const auto& [name, family] : settings_.families) {
-    if (has_filter(family) && !family.disable_auto_compactions)
-      waiting.push_back(families.at(name));
+    if (postpones(family)) waiting.push_back(families.at(name));
   }
   return result_of(db->EnableAutoCompaction(waiting));
 }
@@ -114,6 +117,17 @@ void OpenDatabase::stop_filters() const {
   if (std::ranges::any_of(
           settings_.families, has_filter, &rocksdb::ColumnFamilyDescriptor::options))
     rocksdb::CancelAllBackgroundWork(db, /*wait=*/true);
+}
+
+void OpenDatabase::abandon() const {
+  if (settings_.overlay != nullptr) return;
+  // The option takes effect even if RocksDB cannot save it.
+  (void)db->SetDBOptions({{"avoid_flush_during_shutdown", "true"}});
+  rocksdb::CancelAllBackgroundWork(db, /*wait=*/true);
+}
+
+bool OpenDatabase::has_failed_compaction() const {
+  return listener_->has_failed_compaction;
 }
 
 void OpenDatabase::set_observer(Observer* observer) const {
@@ -186,6 +200,8 @@ Result<void> OpenDatabase::seal() const {
 
 Result<void> OpenDatabase::checkpoint(const std::string& path, Index index) const {
   constexpr auto never_flush = std::numeric_limits<std::uint64_t>::max();
+  if (settings_.overlay != nullptr)
+    return Error(Errc::out_of_space, *directory_ + ": there is no disk space for a checkpoint");
   rocksdb::Checkpoint* made = nullptr;
   auto status = rocksdb::Checkpoint::Create(db, &made);
   const std::unique_ptr<rocksdb::Checkpoint> maker(made);

@@ -25,10 +25,12 @@ class OpenDatabase : public RocksDbStateMachine::Database {
     /// The memtables take no more writes, and wait for their flush.
     virtual void on_sealed() = 0;
     virtual void on_flushed() = 0;
+    /// The database takes no more writes, and has to be opened again.
     virtual void on_failed(const Error& error) = 0;
   };
 
-  /// No compaction filter runs before start_filters(), because it may look at the current database.
+  /// No compaction filter runs before start_compactions(), because it may look at the current
+  /// database.
   [[nodiscard]] static Result<std::shared_ptr<OpenDatabase>> open(
       std::shared_ptr<const std::string> directory, Settings settings);
 
@@ -39,13 +41,16 @@ class OpenDatabase : public RocksDbStateMachine::Database {
   OpenDatabase& operator=(OpenDatabase&&) = delete;
   ~OpenDatabase();
 
-  [[nodiscard]] Result<void> start_filters() const;
+  [[nodiscard]] Result<void> start_compactions() const;
   /// Afterwards the database only serves reads.
   void stop_filters() const;
+  /// Does the same without a flush, and waits until no job changes a file.
+  void abandon() const;
   /// Waits for a running call of the previous observer. `observer` may be null.
   void set_observer(Observer* observer) const;
 
   [[nodiscard]] const std::string& directory() const { return *directory_; }
+  [[nodiscard]] bool has_failed_compaction() const;
   [[nodiscard]] const Settings& settings() const { return settings_; }
   /// With kPersistedTier, it returns the index that would survive a power cut.
   [[nodiscard]] Result<Index> applied(rocksdb::ReadTier tier = rocksdb::kReadAllTier) const;
@@ -68,6 +73,10 @@ class OpenDatabase : public RocksDbStateMachine::Database {
   class Listener;
 
   [[nodiscard]] Result<void> check_stand_ins() const;
+  [[nodiscard]] bool postpones(const rocksdb::ColumnFamilyOptions& family) const {
+    return !family.disable_auto_compactions &&
+           (has_filter(family) || settings_.postpones_compactions);
+  }
 
   std::shared_ptr<const std::string> directory_;
   Settings settings_;

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <map>
 
+#include "base/no_throw.hpp"
 #include "base/thread_name_posix.hpp"
 #include "rocks/memtables.hpp"
 
@@ -19,9 +20,14 @@ namespace rocks {
 
 namespace {
 
-/// Returns what the cache gets of a pool, and what the memtables get.
+/// Returns what the cache gets of a pool.
 constexpr std::size_t share_of(std::size_t pool_bytes) {
   return pool_bytes / 8 * 3;
+}
+
+/// The copies of their writes take at most as much again.
+constexpr std::size_t memtables_share_of(std::size_t pool_bytes) {
+  return pool_bytes / 4;
 }
 
 /// RocksDB would choose 64 shards, and drops a block that is larger than its shard.
@@ -35,7 +41,7 @@ std::shared_ptr<rocksdb::Cache> make_cache(std::size_t bytes) {
 std::size_t memtable_bytes_for(const RocksDbOptions& options, const StateMachineHome& home) {
   const auto& manager = options.database.write_buffer_manager;
   if (manager != nullptr && manager->enabled()) return manager->buffer_size() / 4 * 3;
-  if (home.is_placed) return share_of(RocksDbPool::kDefaultBytes);
+  if (home.is_placed) return memtables_share_of(RocksDbPool::kDefaultBytes);
   std::size_t bytes =
       std::max(share_of(RocksDbPool::kDefaultBytes), options.database.db_write_buffer_size);
   const auto make_room = [&bytes](const rocksdb::ColumnFamilyOptions& family) {
@@ -79,8 +85,8 @@ std::shared_ptr<rocksdb::Cache> claim_cache_of_process(const std::shared_ptr<con
 }
 
 std::shared_ptr<Pool> Pool::with_limit(std::size_t bytes) {
-  const std::size_t share = share_of(std::max(bytes, std::size_t{16} << 20));
-  return std::make_shared<Pool>(share, make_cache(share));
+  const std::size_t limit = std::max(bytes, std::size_t{16} << 20);
+  return std::make_shared<Pool>(memtables_share_of(limit), make_cache(share_of(limit)));
 }
 
 std::shared_ptr<Pool> Pool::of_process(const RocksDbOptions& options,
@@ -102,21 +108,23 @@ Pool::~Pool() {
     const std::lock_guard lock(mutex_);
     is_ending_ = true;
   }
-  has_work_.notify_one();
-  if (thread_.joinable()) thread_.join();
+  has_work_.notify_all();
+  for (std::thread& thread : threads_)
+    thread.join();
 }
 
 std::size_t Pool::used_bytes() {
   const std::size_t cached = cache_->GetUsage();
   const std::lock_guard lock(mutex_);
-  return cached + all_bytes_;
+  return cached + 2 * all_bytes_;
+}
+
+void Pool::add_thread() {
+  base::set_thread_name(threads_.emplace_back([this] { run(); }), "raftkit-rocksdb");
 }
 
 void Pool::add(Memtables& member) {
-  if (!thread_.joinable()) {
-    thread_ = std::thread([this] { run(); });
-    base::set_thread_name(thread_, "raftkit-rocksdb");
-  }
+  if (threads_.empty()) add_thread();
   members_.push_back(&member);
 }
 
@@ -130,7 +138,8 @@ Memtables* Pool::largest(bool skips_busy) const {
     return skips_busy && each->is_busy_ ? 0 : each->flushable_bytes();
   };
   Memtables* const found = std::ranges::max(members_, {}, bytes_of);
-  return 2 * members_.size() * bytes_of(found) >= open_bytes_ ? found : nullptr;
+  const std::size_t bytes = bytes_of(found);
+  return bytes > 0 && 2 * members_.size() * bytes >= open_bytes_ ? found : nullptr;
 }
 
 bool Pool::is_flushing() const {
@@ -141,22 +150,33 @@ bool Pool::is_flushing() const {
 void Pool::run() {
   using Clock = std::chrono::steady_clock;
   constexpr std::chrono::seconds between_attempts{1};
+  constexpr std::size_t most_threads = 16;
   std::unique_lock lock(mutex_);
   for (auto next_attempt = Clock::now(); !is_ending_;) {
     if (Clock::now() >= next_attempt) {
       next_attempt = Clock::now() + between_attempts;
       for (Memtables* member : members_)
-        member->plan_resumption();
+        member->plan_retry();
     }
-    if (due_.empty()) {
+    const auto next = std::ranges::find(due_, false, &Memtables::is_in_review_);
+    if (next == due_.end()) {
       has_work_.wait_until(lock, next_attempt);
       continue;
     }
-    Memtables& member = *due_.front();
-    due_.pop_front();
-    in_review_ = &member;
+    Memtables& member = **next;
+    due_.erase(next);
+    if (++reviews_ == threads_.size() && reviews_ < std::min(members_.size(), most_threads)) {
+      // Without a spare thread, the others only wait.
+      static_cast<void>(base::no_throw(Errc::overloaded, [this] {
+        add_thread();
+        return Result<void>();
+      }));
+    }
+    if (!due_.empty()) has_work_.notify_one();
+    member.is_in_review_ = true;
     member.review(lock);
-    in_review_ = nullptr;
+    member.is_in_review_ = false;
+    --reviews_;
     has_changed_.notify_all();
   }
 }

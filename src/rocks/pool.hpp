@@ -22,8 +22,9 @@ class Memtables;
 [[nodiscard]] std::shared_ptr<rocksdb::Cache> claim_cache_of_process(
     const std::shared_ptr<const void>& owner, std::size_t bytes);
 
-/// RocksDB's threads write the files. The pool's thread learns when they are done, and tells those
-/// who wait. Thread-safe.
+/// RocksDB's threads write the files. The pool's threads learn when they are done, and tell those
+/// who wait. That may block on a database's files, so a spare thread serves the others meanwhile.
+/// Thread-safe.
 class Pool {
  public:
   Pool(std::size_t memtable_bytes, std::shared_ptr<rocksdb::Cache> cache)
@@ -52,6 +53,7 @@ class Pool {
   /// Returns the database whose flush frees most, or null if that is not worth a flush.
   [[nodiscard]] Memtables* largest(bool skips_busy) const;
   [[nodiscard]] bool is_flushing() const;
+  void add_thread();
 
   void run();
 
@@ -63,11 +65,11 @@ class Pool {
   std::condition_variable has_changed_;
   std::vector<Memtables*> members_;
   std::deque<Memtables*> due_;
-  const Memtables* in_review_ = nullptr;
+  std::size_t reviews_ = 0;     // that are running
   std::size_t open_bytes_ = 0;  // of the memtables that take writes
   std::size_t all_bytes_ = 0;
   bool is_ending_ = false;
-  std::thread thread_;
+  std::vector<std::thread> threads_;
 };
 
 }  // namespace raftkit::rocks

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <cstdarg>
 #include <cstdio>
 #include <mutex>
@@ -14,6 +15,7 @@
 
 #include "raftkit/log_sink.hpp"
 
+#include "rocks/memory_overlay.hpp"
 #include "rocks/pool.hpp"
 
 namespace raftkit::rocks {
@@ -178,6 +180,13 @@ rocksdb::DBOptions database_options(rocksdb::DBOptions options, const StateMachi
   options.create_missing_column_families = true;
   options.error_if_exists = false;
   options.atomic_flush = true;  // Without RocksDB's log, only this keeps the families consistent.
+  // Before RocksDB 8.7, an atomic flush waits for ever for an older one that has failed.
+  if (options.max_background_flushes == -1 && options.max_background_compactions == -1) {
+    const int jobs = options.max_background_jobs;
+    options.max_background_compactions = std::max(1, jobs - std::max(1, jobs / 4));
+  }
+  options.max_background_flushes = 1;
+  options.max_bgerror_resume_count = 0;  // raftkit opens the database again instead.
   options.paranoid_checks = true;
   options.best_efforts_recovery = false;  // It would hide lost files from the repair.
   options.unordered_write = false;        // A parallel read would see half a command.
@@ -197,20 +206,20 @@ rocksdb::DBOptions database_options(rocksdb::DBOptions options, const StateMachi
 Result<void> result_of(const rocksdb::Status& status) {
   if (status.ok()) return {};
   const std::string message = "RocksDB: " + status.ToString();
-  const auto says = [&](std::string_view words) {
-    return message.find(words) != std::string::npos;
+  // RocksDB keeps the call and the system's error only as text, with a path between the two.
+  const std::string_view state = status.getState() == nullptr ? "" : status.getState();
+  const std::string_view call = state.substr(0, state.find(": "));
+  const auto ends_with = [&](int number) {
+    return state.ends_with(": " + std::generic_category().message(number));
   };
   // Every member has the same operands, so a repair would not help.
-  if (says("Could not perform merge") || says("Merge operator failed"))
+  if (message.starts_with("RocksDB: Corruption: Error: Could not perform merge") ||
+      message.starts_with("RocksDB: Corruption: Merge operator failed"))
     return Error(Errc::state_machine_failed, message + " (the merge operator must not fail)");
-  // RocksDB keeps the system's error only as text.
-  const auto ends_with = [&](std::errc code) {
-    return message.ends_with(std::make_error_code(code).message());
-  };
-  if (status.IsCorruption() || status.IsPathNotFound() ||
-      (says("read") && ends_with(std::errc::io_error)))
+  const bool is_read = call.starts_with("While ") && call.find("read") != std::string_view::npos;
+  if (status.IsCorruption() || status.IsPathNotFound() || (is_read && ends_with(EIO)))
     return Error(Errc::damaged, message);
-  if (status.IsNoSpace() || ends_with(std::errc::no_space_on_device))
+  if (status.IsNoSpace() || ends_with(ENOSPC) || ends_with(EDQUOT))
     return Error(Errc::out_of_space, message);
   if (status.IsTryAgain()) return Error(Errc::overloaded, message);
   const bool is_option = status.IsInvalidArgument() || status.IsNotSupported();
@@ -252,6 +261,25 @@ Result<Settings> Settings::make(const RocksDbOptions& options,
       family.disable_auto_compactions = true;
   }
   return settings;
+}
+
+/// The memtables of the database that it replaces may be all that a manager allows.
+Settings Settings::for_staging() const {
+  Settings staging = *this;
+  staging.postpones_compactions = staging.database.avoid_flush_during_shutdown = true;
+  staging.database.write_buffer_manager = nullptr;
+  return staging;
+}
+
+Settings Settings::for_full_disk() const {
+  Settings unwritten = *this;
+  unwritten.overlay = make_memory_overlay(*database.env);
+  unwritten.database.env = unwritten.overlay.get();
+  unwritten.database.sst_file_manager = nullptr;  // It would delete files past the overlay.
+  unwritten.database.avoid_flush_during_shutdown = true;
+  for (auto& [name, family] : unwritten.families)
+    family.disable_auto_compactions = true;
+  return unwritten;
 }
 
 Result<void> Settings::add_stored_families(const std::string& directory) {

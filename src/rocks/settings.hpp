@@ -35,10 +35,17 @@ struct Settings {
   /// rollback.
   [[nodiscard]] Result<void> add_stored_families(const std::string& directory);
 
+  /// Returns the settings for a database that is only brought up to date, and closed again.
+  [[nodiscard]] Settings for_staging() const;
+  /// Returns those for a database that changes no file, because the disk has no free byte.
+  [[nodiscard]] Settings for_full_disk() const;
+
   rocksdb::DBOptions database;
   std::vector<rocksdb::ColumnFamilyDescriptor> families;  ///< the default one first
   /// They have only the names of unknown families' comparators, so those families must be empty.
   std::vector<std::shared_ptr<const rocksdb::Comparator>> stand_ins = {};
+  std::shared_ptr<rocksdb::Env> overlay = {};  ///< only from for_full_disk()
+  bool postpones_compactions = false;          ///< until OpenDatabase::start_compactions()
 };
 
 /// Checks that an existing database has not left its log behind. Errors: invalid_option.

@@ -1,3 +1,5 @@
+#include <algorithm>
+#include <chrono>
 #include <forward_list>
 #include <mutex>
 #include <stdexcept>
@@ -7,6 +9,7 @@
 #include "raftkit/rocksdb.hpp"
 
 #include "base/full_disk.hpp"
+#include "rocks/files.hpp"
 #include "rocks/sources.hpp"
 #include "rocks/view.hpp"
 
@@ -55,6 +58,8 @@ template bool
 detail::build_raftkit_with_this_rocksdb_release<ROCKSDB_MAJOR, ROCKSDB_MINOR>() noexcept;
 
 struct RocksDbStateMachine::Impl {
+  using Clock = std::chrono::steady_clock;
+
   Impl(const StateMachineHome& home, RocksDbOptions given)
       : options(std::move(given)),
         is_simulated(home.simulated_clock != nullptr),
@@ -69,25 +74,36 @@ struct RocksDbStateMachine::Impl {
     if (settings) settings->database.create_if_missing = false;
   }
 
-  Result<Index> open() {
+  enum class Sessions : std::uint8_t { load, keep };
+
+  Result<Index> open(Sessions what = Sessions::load) {
     auto opened = OpenDatabase::open(snapshots->current(), *settings);
+    if (!opened && opened.error() == Errc::out_of_space && !settings->database.create_if_missing)
+      opened = OpenDatabase::open(snapshots->current(), settings->for_full_disk());
     if (!opened) return std::move(opened).error();
     auto index = (*opened)->applied();
     if (!index) return index;
-    if (auto loaded = (*opened)->load(*index, sessions); !loaded) return std::move(loaded).error();
+    if (what == Sessions::load) {
+      if (auto loaded = (*opened)->load(*index, sessions); !loaded)
+        return std::move(loaded).error();
+    }
     memtables = std::make_unique<rocks::Memtables>(
         pool, *opened, is_simulated ? storage::posix_disk() : disk, *index);
-    are_filters_started = false;
+    are_compactions_started = false;
     if (database != nullptr) database->stop_filters();
     const std::lock_guard lock(mutex);
     database.swap(*opened);
     return index;
   }
 
-  /// Shows that a snapshot can be opened before it replaces the state, and gives a seed its index.
-  [[nodiscard]] Result<void> prepare(const std::string& path, Index index) const {
+  /// Shows that a database can be opened before it replaces the state, and brings it up to `index`.
+  /// A seed only gets that index. The files of a failed database also get its `lost` writes.
+  [[nodiscard]] Result<void> prepare(const std::string& path,
+                                     Index index,
+                                     rocks::Memtables* lost = nullptr) const {
     if (auto whole = rocks::check_has_own_log(path); !whole) return whole;
-    const auto staged = OpenDatabase::open(std::make_shared<std::string>(path), *settings);
+    const auto staged =
+        OpenDatabase::open(std::make_shared<std::string>(path), settings->for_staging());
     if (!staged) return staged.error();
     const auto found = (*staged)->applied();
     if (!found) return found.error();
@@ -99,9 +115,47 @@ struct RocksDbStateMachine::Impl {
           (*staged)->families.at(rocks::kOwnFamily), rocks::kSessionPrefix, rocks::kAfterSessions);
       if (!status.ok()) return rocks::result_of(status);
     }
-    auto done = (*staged)->complete(batch, index);
+    auto done = lost == nullptr ? Result<void>() : lost->repeat_writes(**staged, *found);
+    if (done) done = (*staged)->complete(batch, index);
     if (done) done = (*staged)->write(batch);
     return done ? (*staged)->flush() : done;
+  }
+
+  /// Replaces a database that has had a background error, if there is room. Readers may still hold
+  /// the old one, so the new one gets a directory of its own, as after a restore.
+  Result<void> maybe_reopen() {
+    constexpr std::chrono::seconds between_attempts{1};
+    if (!applied || !memtables->needs_reopening()) return {};
+    if (auto room = memtables->check_room_to_flush(); !room) return room;
+    if (!reopened && Clock::now() < reopened_at + between_attempts) return reopened;
+    memtables->settle();
+    database->abandon();
+    const bool has_failed_compaction = database->has_failed_compaction();
+    const auto replaced = snapshots->capture({}, [this](const std::string& path) {
+      auto done = rocks::link_database(disk, *snapshots->current(), path);
+      if (done) done = prepare(path, *applied, memtables.get());
+      return done ? snapshots->make_current(path) : done;
+    });
+    if (replaced && has_failed_compaction) postpone_compactions();
+    const Result<Index> index = replaced ? open(Sessions::keep) : replaced.error();
+    reopened_at = Clock::now();
+    return reopened = index ? Result<void>() : index.error();
+  }
+
+  /// Each attempt of a compaction that does not fit fills the disk for the log and all groups.
+  void postpone_compactions() {
+    constexpr std::chrono::seconds shortest{4};
+    constexpr std::chrono::seconds longest{512};
+    const bool is_again = Clock::now() < compactions_due + 4 * longest;
+    compaction_pause = is_again ? std::clamp(2 * compaction_pause, shortest, longest) : shortest;
+    compactions_due = Clock::now() + compaction_pause;
+    settings->postpones_compactions = true;
+  }
+
+  /// A database that waits for room may still take what fits into memory.
+  Result<void> check_takes_writes() {
+    const auto whole = maybe_reopen();
+    return whole || whole.error() == Errc::out_of_space ? memtables->check_takes_writes() : whole;
   }
 
   Result<void> install(const std::string& path, Index index) {
@@ -125,7 +179,12 @@ struct RocksDbStateMachine::Impl {
 
   void write(Batch& batch, Index index, const SessionRecords& records = {}) {
     throw_on_error(database->complete(*batch.GetWriteBatch(), index, records));
-    with_room([&] { return memtables->write(*batch.GetWriteBatch(), index); });
+    with_room([&] {
+      auto written = memtables->write(*batch.GetWriteBatch(), index);
+      if (written || !memtables->needs_reopening()) return written;
+      written = maybe_reopen();
+      return written ? memtables->write(*batch.GetWriteBatch(), index) : written;
+    });
     applied = index;
     batch.Clear();
   }
@@ -142,7 +201,11 @@ struct RocksDbStateMachine::Impl {
   std::mutex mutex;                  // guards `database` against readers on other threads
   std::shared_ptr<OpenDatabase> database;
   std::unique_ptr<rocks::Memtables> memtables;
-  bool are_filters_started = false;
+  Result<void> reopened;  // the outcome of the last attempt
+  Clock::time_point reopened_at;
+  Clock::time_point compactions_due;
+  std::chrono::seconds compaction_pause{0};
+  bool are_compactions_started = false;
 };
 
 RocksDbStateMachine::RocksDbStateMachine(const StateMachineHome& home, RocksDbOptions options)
@@ -185,12 +248,12 @@ void RocksDbStateMachine::apply(std::span<const Command> commands,
                                 std::span<Bytes> results) {
   if (!impl_->applied) throw_on_error(impl_->applied.error());
   // A state machine that wraps this one may not pass require_room_to_apply() on.
-  impl_->with_room([this] { return impl_->memtables->check_takes_writes(); });
-  const OpenDatabase& open = *impl_->database;
-  if (!impl_->are_filters_started) impl_->are_filters_started = open.start_filters().has_value();
+  impl_->with_room([this] { return impl_->check_takes_writes(); });
+  if (!impl_->are_compactions_started && Impl::Clock::now() >= impl_->compactions_due)
+    impl_->are_compactions_started = impl_->database->start_compactions().has_value();
   Batch batch(impl_->options.database.comparator, 0, /*overwrite_key=*/true);
   const auto carry_out = [&](const Command& command) {
-    return apply_command(command, open, batch);
+    return apply_command(command, *impl_->database, batch);
   };
   for (std::size_t i = 0; i < commands.size(); ++i) {
     SessionRecords records;
@@ -201,7 +264,7 @@ void RocksDbStateMachine::apply(std::span<const Command> commands,
         results[i] = carry_out(commands[i]);
       }
     } catch (const DiskFull& full) {
-      throw_on_error(open.load(*impl_->applied, impl_->sessions));
+      throw_on_error(impl_->database->load(*impl_->applied, impl_->sessions));
       throw DiskFull(full.what(), i);
     }
     impl_->write(batch, i + 1 == commands.size() ? last.index : commands[i].id.index, records);
@@ -210,7 +273,7 @@ void RocksDbStateMachine::apply(std::span<const Command> commands,
 }
 
 void RocksDbStateMachine::require_room_to_apply() {
-  const auto room = impl_->applied ? impl_->memtables->check_takes_writes() : Result<void>();
+  const auto room = impl_->applied ? impl_->check_takes_writes() : Result<void>();
   if (!room && room.error() == Errc::out_of_space) throw DiskFull(room.error().message());
 }
 
@@ -222,6 +285,10 @@ void RocksDbStateMachine::async_sync(std::function<void(Result<Index>)> done) {
   auto* const direct = done.target<base::SyncCallback>();
   if (direct != nullptr) direct->survives_full_disk = true;
   if (!impl_->applied) return done(impl_->applied);
+  // Without room the sync still succeeds if nothing is unflushed.
+  if (auto whole = impl_->maybe_reopen();
+      !whole && (!impl_->applied || whole.error() != Errc::out_of_space))
+    return done(std::move(whole).error());
   // A callback of the program may rely on running inside this call, and so not beside apply().
   if (!impl_->is_simulated && (direct != nullptr || survives_full_disk()))
     return impl_->memtables->sync(std::move(done));
@@ -233,6 +300,7 @@ void RocksDbStateMachine::async_sync(std::function<void(Result<Index>)> done) {
 
 Result<std::unique_ptr<SnapshotSource>> RocksDbStateMachine::capture(const SnapshotMeta& meta) {
   if (!impl_->applied) return impl_->applied.error();
+  static_cast<void>(impl_->maybe_reopen());  // Otherwise the source reports the failure.
   auto checkpoint = impl_->snapshots->capture_lazily(
       meta, [open = impl_->database, index = *impl_->applied](const std::string& path) {
         return open->checkpoint(path, index);

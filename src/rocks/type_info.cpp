@@ -21,6 +21,8 @@ class CompareInterface {
 };
 class Comparator : public Customizable, public CompareInterface {};
 class EventListener : public Customizable {};
+class Env : public Customizable {};
+class EnvWrapper : public Env {};
 #pragma GCC visibility pop
 }  // namespace rocksdb
 
@@ -29,6 +31,7 @@ namespace raftkit::rocks {
 [[gnu::used]] const std::array kRocksDbBases = {&typeid(rocksdb::DB),
                                                 &typeid(rocksdb::Logger),
                                                 &typeid(rocksdb::Comparator),
-                                                &typeid(rocksdb::EventListener)};
+                                                &typeid(rocksdb::EventListener),
+                                                &typeid(rocksdb::EnvWrapper)};
 
 }  // namespace raftkit::rocks

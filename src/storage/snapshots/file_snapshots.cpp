@@ -156,7 +156,9 @@ class InstallingSink final : public SnapshotSink {
 
 Result<FileSnapshots> FileSnapshots::open(Disk& disk, std::string directory) {
   if (auto removed = disk.remove_tree(directory); !removed) return std::move(removed).error();
-  if (auto made = disk.create_directories(directory); !made) return std::move(made).error();
+  // On a full disk the state must still open. Each snapshot creates what is missing.
+  if (auto made = disk.create_directories(directory); !made && made.error() != Errc::out_of_space)
+    return std::move(made).error();
   return FileSnapshots(disk, std::move(directory));
 }
 

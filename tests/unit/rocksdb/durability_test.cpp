@@ -10,7 +10,7 @@ std::vector<std::string> mebibytes(std::size_t count) {
 }
 
 RocksDbOptions in_small_pool() {
-  return {.sessions = false, .pool = RocksDbPool(16 << 20)};  // The memtables get 6 MiB.
+  return {.sessions = false, .pool = RocksDbPool(24 << 20)};  // The memtables get 6 MiB.
 }
 
 TEST_CASE("A flush within a batch stores the index of the last command that it holds") {
@@ -176,7 +176,7 @@ TEST_CASE("The pool flushes the largest database, and holds writers at its limit
   more.get();
 
   CHECK((has_waited && busy.files.begun == 0));
-  if (options.pool) CHECK(options.pool->used_bytes() >> 20 == 3);
+  if (options.pool) CHECK(options.pool->used_bytes() >> 20 == 6);
 }
 
 TEST_CASE("A sync and a capture wait while RocksDB stops writes for its compactions") {

@@ -50,14 +50,17 @@ struct TableFiles final : rocksdb::EnvWrapper {
     if (path.ends_with(".sst")) {
       ++begun;
       const std::shared_lock pass(gate);
-      if (is_full) return rocksdb::Status::NoSpace(path);
+      if (is_full) return failure;
     }
+    if (has_no_byte) return failure;
     return target()->NewWritableFile(path, file, options);
   }
 
   std::shared_mutex gate;  // guards the creation of table files
   std::atomic<int> begun = 0;
   std::atomic<bool> is_full = false;
+  std::atomic<bool> has_no_byte = false;  ///< No file at all can be written.
+  rocksdb::Status failure = rocksdb::Status::NoSpace("full");
 };
 
 struct MeasuredDisk final : storage::DiskWrapper {

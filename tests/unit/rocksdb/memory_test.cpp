@@ -74,7 +74,8 @@ TEST_CASE("The pool of the process does not cut a larger write buffer short") {
 
   CHECK(rocks::Pool::of_process({}, {}) == usual);
   CHECK(rocks::Pool::of_process(large, {}) != usual);
-  CHECK(rocks::Pool::of_process(large, {.directory = "", .is_placed = true}) == usual);
+  const StateMachineHome placed{.directory = "", .is_placed = true};
+  CHECK(rocks::Pool::of_process(large, placed) == rocks::Pool::of_process({}, placed));
 }
 
 TEST_CASE("A lookup reads one block of a table whose filter is larger than a shard of the cache") {

@@ -1,0 +1,133 @@
+// A database that has had a background error is replaced by a new one on the same files.
+#include <cerrno>
+#include <deque>
+#include <system_error>
+
+#include "rocks/settings.hpp"
+#include "unit/rocksdb/lone_database.hpp"
+
+namespace raftkit::test::rocksdb_reopening {
+
+rocksdb::Status system_error(const std::string& call, const std::string& path, int number) {
+  return rocksdb::Status::IOError(call + ": " + path, std::generic_category().message(number));
+}
+
+TEST_CASE("After a failed flush, no command is lost or carried out again, and readers go on") {
+  RocksDbOptions options{.families = {{"copy", {}}}, .sessions = false};
+  if (GENERATE(false, true)) options.database.IncreaseParallelism(8);
+  LoneDatabase state(options);
+  state.files.failure = system_error("While appending", "1.sst", GENERATE(ENOSPC, EDQUOT, EIO));
+  int carried_out = 0;
+  state.machine->before_command = [&](const auto&...) { ++carried_out; };
+  state.apply({"a"});
+  must(state.sync());
+  state.apply({"b"});
+  std::unique_lock held(state.files.gate);
+  auto older = state.begin_sync();
+  wait_until([&] { return state.files.begun > 3; });
+  state.apply({"c"});
+  auto younger = state.begin_sync();
+  state.files.is_full = true;
+  held.unlock();
+  CHECK((!get(std::move(older)) && !get(std::move(younger))));
+  const auto reader = state.machine->database();
+
+  state.files.is_full = false;
+  state.apply({"d"});
+
+  std::string value;
+  CHECK((IndexedRows::check(reader->db->Get({}, "3", &value)) && value == "c"));
+  CHECK((carried_out == 4 && must(state.sync()) == Index{4}));
+  CHECK((must(state.crash()) == Index{4} && state.machine->rows("copy") == 4));
+}
+
+TEST_CASE("A compaction that does not fit holds up neither commands nor flushes") {
+  RocksDbOptions options{.sessions = false};
+  options.database.disable_auto_compactions = true;
+  options.database.level0_file_num_compaction_trigger = 2;
+  LoneDatabase state(options);
+  state.machine->before_command = [](const Command&, auto& batch) {
+    IndexedRows::check(batch.Put("overlap", ""));
+  };
+  for (int file = 0; file < 2; ++file) {
+    state.apply({"a"});
+    must(state.sync());
+  }
+  state.apply({"b"});
+  const auto failed = state.machine->database();
+  state.files.is_full = true;
+  IndexedRows::check(failed->db->SetOptions({{"disable_auto_compactions", "false"}}));
+  rocksdb::WriteBatch empty;
+  rocksdb::WriteOptions unlogged;
+  unlogged.disableWAL = true;
+  wait_until([&] { return !failed->db->Write(unlogged, &empty).ok(); });
+  state.files.is_full = false;
+
+  state.apply({"c"});
+
+  CHECK(must(state.sync()) == Index{4});
+  CHECK((must(state.crash()) == Index{4} && state.machine->rows() == 5));
+}
+
+TEST_CASE(
+    "A database opens without a free byte, and flushes what it has taken when there is room") {
+  LoneDatabase state;
+  state.apply({"a"});
+  must(state.sync());
+  state.files.has_no_byte = true;
+  state.disk.free = 0;
+
+  CHECK(must(state.crash()) == Index{1});
+  state.apply({"b"});
+  CHECK(state.machine->rows() == 2);
+  CHECK(error_of(state.sync()) == Errc::out_of_space);
+  CHECK(error_of(LoneDatabase().restore(*state.capture())) == Errc::out_of_space);
+  if (GENERATE(false, true)) {
+    CHECK(must(state.crash()) == Index{1});
+    state.apply({"b"});
+  }
+
+  state.files.has_no_byte = false;
+  state.disk.free = std::uint64_t{1} << 40;
+  CHECK(must(state.sync()) == Index{2});
+  CHECK((must(state.crash()) == Index{2} && state.machine->rows("copy") == 2));
+}
+
+TEST_CASE("A database whose callback blocks holds up no other one of its pool") {
+  Barrier barrier;
+  const RocksDbOptions options{.sessions = false, .pool = RocksDbPool(16 << 20)};
+  LoneDatabase blocked(options);
+  LoneDatabase other(options);
+  blocked.machine->async_sync(base::SyncCallback{[&](const auto&...) { barrier.pass(); }});
+  barrier.await_arrival();
+  other.apply({"a"});
+
+  CHECK(must(other.sync()) == Index{1});
+  barrier.open();
+}
+
+TEST_CASE("Many small memtables do not reach the limit of a WriteBufferManager") {
+  const auto manager = std::make_shared<rocksdb::WriteBufferManager>(2 << 20, nullptr, true);
+  RocksDbOptions options{.families = {{"copy", {}}}, .sessions = false};
+  options.database.write_buffer_manager = manager;
+  std::deque<LoneDatabase> groups;
+  while (groups.size() < 20) {
+    groups.emplace_back(options).apply({std::string(3'000, 'a')});
+    REQUIRE(manager->mutable_memtable_memory_usage() <= manager->buffer_size() / 4 * 3);
+  }
+}
+
+TEST_CASE("The words of a path do not decide what an error means") {
+  const auto code_of = [](const rocksdb::Status& status) {
+    return error_of(rocks::result_of(status));
+  };
+  const std::string full = std::generic_category().message(ENOSPC);
+
+  CHECK(code_of(system_error("While pread offset 0 len 9", "/a/1.sst", EIO)) == Errc::damaged);
+  CHECK(code_of(system_error("While appending to file", "/threads/1.sst", EIO)) == Errc::io_error);
+  CHECK(code_of(system_error("While fsync", "/" + full, EROFS)) == Errc::io_error);
+  CHECK(code_of(system_error("While fsync", "/Merge operator failed", EDQUOT)) ==
+        Errc::out_of_space);
+}
+
+}  // namespace raftkit::test::rocksdb_reopening
