@@ -19,7 +19,7 @@ class OptionTable;
 
 /// With these options in HostLaunchOptions, raftkit founds the groups, spreads their replicas and
 /// leaders, replaces dead hosts, and lets any host serve any group. Give all hosts the same values,
-/// except for `zone` and `machine`.
+/// except for `zone`, `machine` and `max_disk_use`.
 struct PlacementOptions {
   /// The number of groups, at most 100,000. Raising it adds groups, and lowering it removes none.
   std::uint64_t groups = 0;
@@ -40,14 +40,18 @@ struct PlacementOptions {
   /// The hosts that found the list of hosts, in place of those of --initial-cluster. Only an
   /// existing cluster needs them, if it has lost or retired its founding hosts.
   std::vector<Member> founders = {};
+  /// The percentage of its disk, from 1 to 100, above which a host gets no replicas and gives some
+  /// up. On a disk that it shares, a host needs no more free space than its own data take, or 1
+  /// GiB.
+  std::uint32_t max_disk_use = 85;
 
   /// Checks the options, and changes none.
   ///
   /// Errors:
   /// - invalid_option: The message names the field, its value and the bound.
   [[nodiscard]] Result<void> validate() const;
-  /// Adds --zone, --machine, --replace-after and --max-moves to a program's own table. The
-  /// start_program() that takes HostLaunchOptions does that by itself.
+  /// Adds --zone, --machine, --replace-after, --max-moves and --max-disk-use to a program's own
+  /// table. The start_program() that takes HostLaunchOptions does that by itself.
   void add_flags(config::OptionTable& table);
 };
 

@@ -160,6 +160,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
               {},
               host_options_.balance_leaders && !host_options_.rank,
               assembly::setting_aside(disk_, options_.member)};
+    setup_.measure = assembly::measuring(disk_, options_.member);
     if (auto added = assembly::add_cluster_backup(disk_, options_.member, setup_); !added)
       return added;
     if (setup_.balances_leaders) host_options_.balance_leaders = false;

@@ -1,11 +1,18 @@
 #include "assembly/placed_host.hpp"
 
+#include <filesystem>
+
+#include "raftkit/storage.hpp"
+
 #include "assembly/data_directory.hpp"
 #include "assembly/first_start.hpp"
 #include "base/no_throw.hpp"
 #include "base/records.hpp"
 #include "driver/recovery.hpp"
 #include "placement/cluster_backup.hpp"
+#include "storage/disk/path.hpp"
+#include "storage/snapshots/archive_format.hpp"
+#include "storage/snapshots/group_directory.hpp"
 
 namespace raftkit {
 
@@ -18,6 +25,8 @@ Result<void> PlacementOptions::validate() const {
   if (groups > HostOptions().max_groups) return wrong("groups", groups, "at most 100000");
   if (replicas < 1 || replicas > 9) return wrong("replicas", replicas, "from 1 to 9");
   if (max_moves < 1) return wrong("max_moves", max_moves, "at least 1");
+  if (max_disk_use < 1 || max_disk_use > 100)
+    return wrong("max_disk_use", max_disk_use, "from 1 to 100");
   if (replace_after.count() <= 0)
     return Error(Errc::invalid_option, "--replace-after must be positive");
   return {};
@@ -41,6 +50,12 @@ void PlacementOptions::add_flags(config::OptionTable& table) {
             config::bind(replace_after));
   table.add({"max-moves", "Placement", "Most replicas that move at a time in the whole cluster."},
             config::bind(max_moves));
+  table.add({.name = "max-disk-use",
+             .group = "Placement",
+             .help = "Percentage of this host's disk above which it gets no replicas, and gives "
+                     "some up.",
+             .is_replaceable = true},
+            config::bind(max_disk_use, {1, 100}));
 }
 
 namespace assembly {
@@ -138,6 +153,21 @@ placement::SetAside setting_aside(storage::Disk& disk, const config::MemberOptio
                           save_state(disk, stem, *alive, std::move(*done));
                         }});
     });
+  };
+}
+
+placement::MeasureDisk measuring(storage::Disk& disk, const config::MemberOptions& member) {
+  return [&disk, root = member.data_dir + "/member/groups"](const std::vector<GroupId>& groups) {
+    placement::DiskSpace space{.reserve_bytes = storage::WalLogOptions().reserve_bytes};
+    for (const GroupId group : groups)
+      space.sizes.push_back(storage::tree_bytes(disk, storage::group_directory(root, group)));
+    // A host with stores of its own may have no such directory.
+    const std::string path = disk.exists(root) ? root : storage::parent_directory(root);
+    if (const auto free = disk.free_bytes(path)) space.free_bytes = *free;
+    std::error_code failed;
+    const std::filesystem::space_info system = std::filesystem::space(path, failed);
+    if (!failed) space.used_bytes = system.capacity - system.free;
+    return space;
   };
 }
 

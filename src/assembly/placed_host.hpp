@@ -33,4 +33,8 @@ namespace raftkit::assembly {
 [[nodiscard]] placement::SetAside setting_aside(storage::Disk& disk,
                                                 const config::MemberOptions& member);
 
+/// Returns the function that measures DATA-DIR/member/groups. `disk` must outlive the host.
+[[nodiscard]] placement::MeasureDisk measuring(storage::Disk& disk,
+                                               const config::MemberOptions& member);
+
 }  // namespace raftkit::assembly

@@ -97,6 +97,7 @@ HostReport Agent::make_report() {
   report.stored = catalog.groups();
   report.replicas = site_.rules().replicas;
   report.origin = site_.origin();
+  report.disk = disk_.use_of(report.stored);
   report.has_backup = !site_.setup().backup.empty();
   report.has_history = !site_.list().is_begun &&
                        std::ranges::any_of(site_.rules().first_groups, [&](const auto& each) {
@@ -137,7 +138,7 @@ LedGroup Agent::describe(hub::HostedReplica& leader, HostReport& report) const {
     SeenMember& seen =
         led.members.emplace_back(SeenMember{host, members.is_voter(member.id), member.is_witness});
     seen.has_run = member.store != StoreId{0};
-    seen.works = is_there && seen.has_run && health.works() && !is_full;
+    seen.works = seen.has_run && leader.works(member.id);
     seen.is_broken = !is_there || health.is_hopeless() || health.error == Errc::history_mismatch ||
                      (!seen.is_voter && (is_full || health.error == Errc::out_of_space));
     for (const Member& source : members.members) {

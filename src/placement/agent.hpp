@@ -1,14 +1,14 @@
 // Carries out the coordinator's orders on one host, and reports its replicas.
 #pragma once
 
-#include "placement/site.hpp"
+#include "placement/disk_watch.hpp"
 
 namespace raftkit::placement {
 
 /// Owner: the engine's strand.
 class Agent {
  public:
-  explicit Agent(Site& site) : site_(site) {}
+  Agent(Site& site, const DiskWatch& disk) : site_(site), disk_(disk) {}
 
   void carry_out(const Order& order);
   /// It wakes no group.
@@ -28,6 +28,7 @@ class Agent {
   [[nodiscard]] LedGroup describe(hub::HostedReplica& leader, HostReport& report) const;
 
   Site& site_;
+  const DiskWatch& disk_;
   std::map<GroupId, Work> working_;
 };
 

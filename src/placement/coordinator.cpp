@@ -76,10 +76,11 @@ void Coordinator::decide() {
   for (const auto& [id, listed] : planned_for_->hosts) {
     if (site_.requests().can_reach(id)) round_.heard.insert(id);
   }
-  survey_.take(*planned_for_, std::exchange(round_, {}));
+  survey_.take(*planned_for_, std::exchange(round_, {}), site_.rules());
   Plan next = make_plan(*planned_for_, survey_, site_.rules());
   for (const auto& [group, host] : next.failed_targets)
     survey_.hosts.at(host).failed_at[group] = site_.now();
+  survey_.note_moves(next.overview.moves);
   if (next.needs_origin) next.change.origin = new_origin_;
   log_news(next);
   plan_ = std::move(next);

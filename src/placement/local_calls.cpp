@@ -1,5 +1,9 @@
 #include "placement/local_calls.hpp"
 
+#include <algorithm>
+#include <optional>
+#include <utility>
+
 #include "base/records.hpp"
 #include "hub/hosted_replica.hpp"
 #include "sessions/encoding.hpp"
@@ -20,6 +24,42 @@ LocalCalls::Done replying(runtime::HostRequests::Reply reply) {
 
 }  // namespace
 
+/// A call that a replica has taken. It stands between the driver and the caller's own Call, which
+/// a copy that was given back must not touch any more. Owner: the engine's strand.
+class LocalCalls::Held final : public detail::Call {
+ public:
+  [[nodiscard]] bool begin() override {
+    return is_begun_ = done && (caller == nullptr || caller->begin());
+  }
+  void take_back() override {
+    is_begun_ = false;
+    if (done && caller != nullptr) caller->take_back();
+  }
+  [[nodiscard]] bool has_ended() const override {
+    return !done || (caller != nullptr && caller->has_ended());
+  }
+
+  /// A query that has begun runs to its end, and so does a command that cannot be repeated.
+  void give_back() {
+    if (const auto waiting = read.lock()) return waiting->end(Errc::timed_out);
+    if (is_query || (is_begun_ && is_plain)) return;
+    done({is_begun_ ? Errc::commit_unknown : Errc::proposal_dropped});
+  }
+
+  std::weak_ptr<runtime::Group> group;
+  Demand demand = Demand::any;
+  std::uint64_t since = 0;
+  Done done;
+  detail::CallPtr caller;
+  std::weak_ptr<runtime::StateRead> read;
+  std::optional<Index> goal;  // what the group had committed by the call's first tick
+  bool is_query = false;
+  bool is_plain = false;
+
+ private:
+  bool is_begun_ = false;
+};
+
 void LocalCalls::serve() {
   using Reply = runtime::HostRequests::Reply;
   for (const auto topic : {runtime::Topic::propose, runtime::Topic::query}) {
@@ -29,26 +69,85 @@ void LocalCalls::serve() {
       const auto group = site_.running(call->group);
       if (group != nullptr && call->history.supersedes(history_of(group->replica().driver())))
         return replying(std::move(reply))({Errc::no_leader});
+      const Address to{call->group, call->demand};
       if (topic == runtime::Topic::query)
-        return query(call->group, call->payload, replying(std::move(reply)));
+        return query(to, call->payload, replying(std::move(reply)));
       const auto inner = decode_session_request(call->payload);
       if (!inner) return reply(inner.error());
-      propose(call->group, inner->request, {}, replying(std::move(reply)));
+      const std::chrono::milliseconds patience(call->patience_milliseconds);
+      propose(to, inner->request, {.patience = patience}, replying(std::move(reply)));
     });
   }
+  site_.requests().serve(runtime::Topic::leader, [this](NodeId, const Bytes& request, Reply reply) {
+    const auto call = base::decode_record<GroupCall>(request);
+    replying(std::move(reply))({.leader = call ? leader_of(call->group) : NodeId()});
+  });
 }
 
-/// A replica that is cut off, or has missed its removal, would keep the caller waiting in vain.
-std::shared_ptr<runtime::Group> LocalCalls::usable(GroupId id) const {
-  auto group = site_.is_informed() ? site_.running(id) : nullptr;
+// --- which calls a replica takes and keeps
+
+/// A replica that is cut off, or has missed its removal, would keep the caller waiting in vain. A
+/// leader that does not work hands over if it can, so while it leads, no replica is better.
+std::shared_ptr<runtime::Group> LocalCalls::usable(const Address& to) const {
+  auto group = site_.is_informed() ? site_.running(to.group) : nullptr;
   const hub::HostedReplica* replica = group == nullptr ? nullptr : group->replica().hosted();
   if (replica == nullptr) return nullptr;
   const driver::Driver& own = replica->driver();
   const bool serves = !own.is_witness() && own.is_sound() && !own.probation().verdict() &&
                       own.membership()->is_voter(replica->member()) &&
                       replica->has_quorum(hub::HostedReplica::Self::included);
-  return serves ? group : nullptr;
+  const bool works = replica->works(replica->member());
+  const bool suits = to.demand == Demand::prompt
+                         ? works && own.handover().longest_wait() <= site_.timeout_ticks()
+                         : works || own.leads();
+  return serves && suits ? group : nullptr;
 }
+
+Outcome LocalCalls::refusal_of(GroupId id) const {
+  const auto group = site_.running(id);
+  return {group != nullptr && group->replica().driver().lacks_room() ? Errc::out_of_space
+                                                                     : Errc::no_leader};
+}
+
+std::shared_ptr<LocalCalls::Held> LocalCalls::hold(runtime::Group& group,
+                                                   Demand demand,
+                                                   Done done) {
+  while (!held_.empty() && held_.front().expired())
+    held_.pop_front();
+  auto call = std::make_shared<Held>();
+  call->group = group.weak_from_this();
+  call->demand = demand;
+  call->since = site_.now();
+  call->done = std::move(done);
+  held_.push_back(call);
+  return call;
+}
+
+bool LocalCalls::should_give_back(Held& call) const {
+  constexpr std::uint64_t timeouts_per_election = 3;
+  const auto group = call.group.lock();
+  if (group == nullptr) return false;
+  const driver::Driver& own = group->replica().driver();
+  if (!call.goal) call.goal = std::max(own.heard_commit(), own.dispatched().last.index);
+  const std::uint64_t waited = site_.now() - call.since;
+  if (waited <= site_.timeout_ticks() || own.membership()->members.size() == 1) return false;
+  // A replica that stops still finishes what it has, and a repetition could not return to it.
+  if (!own.takes_requests()) return own.handover().is_stalled() && call.demand == Demand::prompt;
+  return usable({group->id(), call.demand}) == nullptr ||
+         (call.demand == Demand::prompt && own.applied_index() < *call.goal) ||
+         (!own.soft_state().leader && waited > timeouts_per_election * site_.timeout_ticks());
+}
+
+void LocalCalls::tick() {
+  for (const std::weak_ptr<Held>& each : std::exchange(held_, {})) {
+    const auto call = each.lock();
+    if (call == nullptr || !call->done) continue;
+    held_.push_back(call);
+    if (should_give_back(*call)) call->give_back();
+  }
+}
+
+// --- calls
 
 NodeId LocalCalls::leader_of(GroupId id) const {
   const auto group = site_.running(id);
@@ -58,12 +157,13 @@ NodeId LocalCalls::leader_of(GroupId id) const {
   return leader == nullptr ? NodeId() : leader->host_id();
 }
 
-void LocalCalls::propose(GroupId id,
+void LocalCalls::propose(const Address& to,
                          const SessionRequest& request,
                          const runtime::SessionRoute::Terms& terms,
                          Done done) {
-  const auto group = usable(id);
-  if (group == nullptr) return done({Errc::no_leader});
+  const GroupId id = to.group;
+  const auto group = usable(to);
+  if (group == nullptr) return done(refusal_of(id));
   const auto clock = group->state_machine().clock_of_sessions();
   const auto* numbered = std::get_if<SessionCommand>(&request);
   const bool is_plain = clock == nullptr;
@@ -76,22 +176,25 @@ void LocalCalls::propose(GroupId id,
   auto command = is_plain ? Bytes::copy_of(numbered->command.view())
                           : encode_session_request(request, clock->now());
   if (!command) return done({driver::code_of(command.error())});
+  const auto call = hold(*group, to.demand, std::move(done));
+  call->caller = terms.call;
+  call->is_plain = is_plain;
   auto answer = site_.back_in_strand<error_code, ProposeResult>(
-      [this, id, is_plain, done = std::move(done)](error_code failed,
-                                                   const ProposeResult& applied) mutable {
-        done({errc_of(failed),
-              is_plain
-                  ? sessions::encode_answer({SessionStatus::applied, applied.index, applied.result})
-                  : applied.result,
-              applied.index,
-              leader_of(id)});
+      [this, id, call](error_code failed, const ProposeResult& applied) {
+        call->done({errc_of(failed),
+                    call->is_plain ? sessions::encode_answer(
+                                         {SessionStatus::applied, applied.index, applied.result})
+                                   : applied.result,
+                    applied.index,
+                    leader_of(id)});
       });
-  auto start = [group, terms, command = *command, answer = std::move(answer)](
-                   const Result<std::uint32_t>& version) mutable {
+  auto start = [group,
+                call,
+                patience = group->ticks_in(terms.patience),
+                command = *command,
+                answer = std::move(answer)](const Result<std::uint32_t>& version) mutable {
     if (!version) return answer(version.error().code(), {});
-    group->propose_on({{}, *version, terms.call, group->ticks_in(terms.patience)},
-                      std::move(command),
-                      std::move(answer));
+    group->propose_on({{}, *version, call, patience}, std::move(command), std::move(answer));
   };
   if (!group->has_versions()) return start(0U);
   // CommandVersions::of is the application's code, which the protocol's thread does not run.
@@ -105,17 +208,18 @@ void LocalCalls::propose(GroupId id,
       }));
 }
 
-void LocalCalls::query(GroupId id, const Bytes& query, Done done) {
-  const auto group = usable(id);
-  if (group == nullptr) return done({Errc::no_leader});
+void LocalCalls::query(const Address& to, const Bytes& query, Done done) {
+  const GroupId id = to.group;
+  const auto group = usable(to);
+  if (group == nullptr) return done(refusal_of(id));
+  const auto call = hold(*group, to.demand, std::move(done));
   const auto outcome = std::make_shared<Outcome>();
-  const auto answer =
-      std::make_shared<detail::Completion<error_code>>(site_.back_in_strand<error_code>(
-          [this, id, outcome, done = std::move(done)](error_code failed) mutable {
-            if (failed) return done({errc_of(failed)});
-            outcome->leader = leader_of(id);
-            done(std::move(*outcome));
-          }));
+  const auto answer = std::make_shared<detail::Completion<error_code>>(
+      site_.back_in_strand<error_code>([this, id, outcome, call](error_code failed) {
+        if (failed) return call->done({errc_of(failed)});
+        outcome->leader = leader_of(id);
+        call->done(std::move(*outcome));
+      }));
   const auto look =
       [outcome, query, &machine = group->state_machine()](const ReadPosition& position) {
         const auto seen =
@@ -128,8 +232,11 @@ void LocalCalls::query(GroupId id, const Bytes& query, Done done) {
                                   {},
                                   true};
       };
-  group->read_state(std::make_shared<runtime::StateRead>(
-      look, [answer](error_code failed) { (*answer)(failed); }));
+  const auto read = std::make_shared<runtime::StateRead>(
+      look, [answer](error_code failed) { (*answer)(failed); });
+  call->read = read;
+  call->is_query = true;
+  group->read_state(read, call);
 }
 
 }  // namespace raftkit::placement

@@ -55,6 +55,18 @@ struct LedGroup {
   }
 };
 
+/// The disk that holds a host's replicas.
+struct DiskUse {
+  std::uint64_t free_bytes = 0;
+  std::uint64_t kept_bytes = 0;           ///< With less free space, the host is above its limit.
+  std::uint64_t most_kept_bytes = 0;      ///< `kept_bytes` grows with the host's data, up to this.
+  std::vector<std::uint64_t> sizes = {};  ///< of the replicas in HostReport::stored
+
+  static auto fields(auto& self) {
+    return std::tie(self.free_bytes, self.kept_bytes, self.most_kept_bytes, self.sizes);
+  }
+};
+
 struct HostReport {
   ListedHost self;
   EntryId list_version;
@@ -67,6 +79,7 @@ struct HostReport {
   std::map<NodeId, Member> unlisted = {};  ///< hosts of the groups that it leads
   std::size_t replicas = 0;                ///< its PlacementOptions::replicas; 0 from raftkit 0.6.0
   std::uint64_t origin = 0;                ///< that it has taken from a list
+  std::optional<DiskUse> disk = {};        ///< not from raftkit 0.6.0
 
   static auto fields(auto& self) {
     return std::tie(self.self,
@@ -79,7 +92,8 @@ struct HostReport {
                     self.working,
                     self.unlisted,
                     self.replicas,
-                    self.origin);
+                    self.origin,
+                    self.disk);
   }
 };
 
@@ -111,13 +125,24 @@ struct Poll {
   }
 };
 
+/// Which replica may take a call. On the wire: never reuse a value.
+enum class Demand : std::uint8_t {
+  any = 0,     ///< One that works or leads, because no better one is known.
+  prompt = 1,  ///< One that works and keeps up. It gives the call back if it falls behind.
+};
+
 /// A proposal or a query for a replica on another host.
 struct GroupCall {
   GroupId group;
   Bytes payload;
   History history = {};  ///< in the caller's list, which may be newer than the receiver's
+  Demand demand = Demand::any;
+  std::uint64_t patience_milliseconds = 0;  ///< for which the caller would repeat a proposal
 
-  static auto fields(auto& self) { return std::tie(self.group, self.payload, self.history); }
+  static auto fields(auto& self) {
+    return std::tie(
+        self.group, self.payload, self.history, self.demand, self.patience_milliseconds);
+  }
 };
 
 struct Outcome {

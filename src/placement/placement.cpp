@@ -100,7 +100,8 @@ void Placement::start() {
               ? base::encode_record(site_.list())
               : Bytes());
   });
-  site_.connect();
+  site_.start();
+  disk_.tick();
   if (site_.is_stored(kHostListGroup)) start_list();
 }
 
@@ -166,6 +167,7 @@ std::uint64_t Placement::era_of_restored(GroupId group, std::uint64_t founding_d
 
 void Placement::tick() {
   site_.tick();
+  local_.tick();
   router_.tick();
   streams_.tick();
   const auto group = site_.is_stopping() ? nullptr : site_.running(kHostListGroup);
@@ -177,6 +179,7 @@ void Placement::tick() {
   }
   if (coordinator_ != nullptr) coordinator_->tick();
   if (site_.is_stopping()) return;
+  disk_.tick();
   sweeper_.tick();
   if (site_.now() % (site_.timeout_ticks() / 2) != 0) return;
   maybe_found_list();
@@ -243,13 +246,10 @@ void Placement::propose(GroupId group,
       });
 }
 
-void Placement::query(GroupId group,
-                      Bytes query,
-                      std::chrono::milliseconds retry_for,
-                      Router::Answer done) {
+void Placement::query(GroupId group, Bytes query, Router::QueryLimits limits, Router::Answer done) {
   site_.in_strand(
-      [this, group, query = std::move(query), retry_for, done = std::move(done)]() mutable {
-        router_.query(group, query, retry_for, std::move(done));
+      [this, group, query = std::move(query), limits, done = std::move(done)]() mutable {
+        router_.query(group, query, limits, std::move(done));
       });
 }
 
@@ -264,7 +264,7 @@ void Placement::change(const ListChange& change, detail::Completion<Result<void>
     if (failed) return done(Error(failed, "the list of hosts: " + failed.message()));
     router_.query(kHostListGroup,
                   {},
-                  options.retry_for,
+                  {options.retry_for},
                   site_.back_in_strand<Result<Bytes>>([this, change, done = std::move(done)](
                                                           const Result<Bytes>& list) mutable {
                     site_.adopt(list);
@@ -287,7 +287,7 @@ void Placement::fetch(NodeId host,
                       std::function<void(NodeId, Result<StatePiece>)> done) {
   site_.in_strand([this, host, request, done = std::move(done)] {
     if (site_.is_stopping()) return done({}, Errc::stopped);
-    const NodeId asked = host == NodeId{0} ? router_.pick(request.group) : host;
+    const NodeId asked = host == NodeId{0} ? router_.pick(request.group).host : host;
     site_.requests().ask(asked,
                          Topic::state,
                          base::encode_record(request),
@@ -301,23 +301,25 @@ void Placement::fetch(NodeId host,
 
 void Placement::locate(GroupId group, detail::Completion<Result<std::vector<Member>>> done) {
   site_.in_strand([this, group, done = std::move(done)]() mutable {
-    const HostList& list = site_.list();
-    std::vector<Member> found;
-    for (const NodeId host :
-         list.groups.contains(group) ? list.groups.at(group).hosts : std::vector<NodeId>()) {
-      if (list.hosts.contains(host)) found.push_back(list.hosts.at(host).member);
-    }
-    if (found.empty())
-      return done(Error(Errc::not_found,
-                        "this host knows no place of group " + std::to_string(group.value)));
-    std::stable_partition(found.begin(), found.end(), [&](const Member& each) {
-      return each.id == router_.leader_of(group);
+    router_.find_leader(group, [this, group, done = std::move(done)](NodeId leader) mutable {
+      done(hosts_of(group, leader));
     });
-    std::stable_partition(found.begin(), found.end(), [&](const Member& each) {
-      return site_.requests().can_reach(each.id);
-    });
-    done(std::move(found));
   });
+}
+
+Result<std::vector<Member>> Placement::hosts_of(GroupId group, NodeId leader) {
+  const HostList& list = site_.list();
+  std::vector<NodeId> hosts =
+      list.groups.contains(group) ? list.groups.at(group).hosts : std::vector<NodeId>();
+  std::ranges::stable_partition(hosts, [leader](NodeId host) { return host == leader; });
+  std::ranges::stable_partition(hosts,
+                                [this](NodeId host) { return site_.requests().can_reach(host); });
+  std::vector<Member> found;
+  for (const NodeId host : hosts) {
+    if (list.hosts.contains(host)) found.push_back(list.hosts.at(host).member);
+  }
+  if (!found.empty()) return found;
+  return Error(Errc::not_found, "this host knows no place of group " + std::to_string(group.value));
 }
 
 // --- the status
@@ -365,9 +367,11 @@ ClusterStatus Placement::status() const {
 
 // --- stopping
 
-/// The commands that are on their way to other hosts get an election timeout for their answers.
+/// A command that is under way gets time for an election, and for its answer from a slow disk.
 bool Placement::stop() {
-  if (site_.begin_stop()) stop_deadline_ = site_.now() + site_.timeout_ticks();
+  constexpr std::uint64_t timeouts_for_answers = 10;
+  if (site_.begin_stop())
+    stop_deadline_ = site_.now() + timeouts_for_answers * site_.timeout_ticks();
   coordinator_.reset();
   streams_.tick();
   if (router_.has_calls() && site_.now() < stop_deadline_) return false;

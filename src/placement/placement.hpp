@@ -34,14 +34,14 @@ class Placement final : public runtime::HostLayer {
                Bytes command,
                const SessionClientOptions& options,
                runtime::SessionRoute::Done done);
-  void query(GroupId group, Bytes query, std::chrono::milliseconds retry_for, Router::Answer done);
+  void query(GroupId group, Bytes query, Router::QueryLimits limits, Router::Answer done);
   /// Commits the change, and completes when this host knows the new list.
   void change(const ListChange& change, detail::Completion<Result<void>> done);
   /// Asks `host` for a piece, or any replica if that is 0. `done` gets the host that was asked.
   void fetch(NodeId host,
              StateRequest request,
              std::function<void(NodeId, Result<StatePiece>)> done);
-  /// Gives the hosts of a group's voters, with the leader first if it is known.
+  /// Gives the hosts of a group's voters, with the leader first if it has one.
   void locate(GroupId group, detail::Completion<Result<std::vector<Member>>> done);
   [[nodiscard]] ClusterStatus status() const;
   /// As Site::is_left_behind(). Only on the strand.
@@ -63,16 +63,18 @@ class Placement final : public runtime::HostLayer {
   void maybe_found_list();
   void start_list();
   [[nodiscard]] Result<Bytes> on_poll(const Bytes& request);
+  [[nodiscard]] Result<std::vector<Member>> hosts_of(GroupId group, NodeId leader);
   void seek_list();
   void enlist();
   void publish(const Overview& overview);
 
   Site site_;
-  Agent agent_{site_};
+  DiskWatch disk_{site_};
+  Agent agent_{site_, disk_};
   LocalCalls local_{site_};
   Router router_{site_, local_};
   StateStreams streams_{site_, local_};
-  Sweeper sweeper_{site_};
+  Sweeper sweeper_{site_, disk_};
   std::shared_ptr<Coordinator> coordinator_;
   std::optional<std::uint64_t> polled_at_;
   std::uint64_t stop_deadline_ = 0;

@@ -52,10 +52,12 @@ Plan Planner::run() && {
       for (Group& group : groups_)
         (this->*step)(group);
     }
+    for (const NodeId host : active_)
+      relieve(host);
     const std::size_t zones = spread_.count_zones(targets_);
     for (Group& group : groups_)
       separate(group, zones);
-    while (is_calm_ && has_room() && even_out_one()) {
+    for (Hosts takers = targets_; is_calm_ && may_begin_move() && even_out_one(takers);) {
     }
     if (rules_.balances_leaders) even_out_leaders();
   }
@@ -257,7 +259,13 @@ void Planner::choose_founders(GroupId id, ListedGroup group) {
     while (group.hosts.size() < rules_.replicas) {
       const NodeId host = spread_.best(id, candidates, group.hosts);
       if (host == NodeId{0}) break;
-      group.hosts.push_back(host);
+      // The zones count more than the room, because a group can move only where it fits.
+      Hosts equals = candidates;
+      std::erase_if(equals, [&](NodeId other) {
+        return spread_.crowding(other, group.hosts) > spread_.crowding(host, group.hosts) ||
+               !room_.fits(id, other, Room::Purpose::healing);
+      });
+      group.hosts.push_back(equals.empty() ? host : spread_.best(id, equals, group.hosts));
     }
     return group.hosts.size();
   };

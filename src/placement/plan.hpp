@@ -1,21 +1,9 @@
 // All decisions of the placement, as a pure function. docs/placement.md has the rules.
 #pragma once
 
-#include <cstddef>
-
 #include "placement/survey.hpp"
 
 namespace raftkit::placement {
-
-struct Rules {
-  std::map<GroupId, ListedGroup> first_groups;
-  std::size_t replicas = 3;
-  std::size_t max_moves = 1;
-  std::uint64_t grace_ticks = 0;
-  /// A host counts as steady after so long, and a learner gets three times this to come back.
-  std::uint64_t steady_ticks = 0;
-  bool balances_leaders = true;
-};
 
 struct Plan {
   ListChange change;

@@ -30,6 +30,12 @@ bool Planner::is_broken_for(const Group& group, NodeId host, std::uint64_t ticks
          (list_.hosts.at(host).is_dead && !survey_.hosts.at(host).report);
 }
 
+bool Planner::is_overdue(const Group& group, NodeId host) const {
+  const auto trouble = survey_.troubles.find({group.id, host});
+  return trouble != survey_.troubles.end() && trouble->second.seen_at == survey_.now &&
+         trouble->second.ticks >= rules_.grace_ticks;
+}
+
 /// The host's report may be older than the leader's. A founder of the list listens before it runs.
 bool Planner::has_lost(const Group& group, NodeId host) const {
   const auto member = std::ranges::find(group.seen->led.members, host, &SeenMember::host);
@@ -49,6 +55,13 @@ NodeId Planner::target_for(const Group& group, NodeId from, Hosts candidates) {
   return spread_.best(group.id, candidates, without(group.voters, from));
 }
 
+Planner::Hosts Planner::with_room(Hosts candidates,
+                                  const Group& group,
+                                  Room::Purpose purpose) const {
+  std::erase_if(candidates, [&](NodeId host) { return !room_.fits(group.id, host, purpose); });
+  return candidates;
+}
+
 void Planner::order(Group& group, Kind kind, NodeId from, NodeId to) {
   group.is_busy = true;
   plan_.orders[group.seen->leader].push_back(
@@ -57,6 +70,7 @@ void Planner::order(Group& group, Kind kind, NodeId from, NodeId to) {
 
 void Planner::count_move(const Order& move) {
   plan_.overview.moves.push_back(move);
+  room_.count(move.group, move.from, move.to);
   if (move.group == kHostListGroup) return;
   --spread_.load[move.from];
   ++spread_.load[move.to];
@@ -75,8 +89,13 @@ void Planner::continue_move(Group& group) {
   const NodeId from = group.move->from;
   const NodeId to = group.move->to;
   if (std::ranges::count(group.seen->led.members, to, &SeenMember::host) == 0) return;
+  // A long restore looks like a hang, so only a group's first target is given up for that.
+  const bool is_first_target = std::ranges::none_of(survey_.hosts, [&group](const auto& each) {
+    return each.second.failed_at.contains(group.id);
+  });
   const bool has_failed =
-      is_broken_for(group, to, std::min(3 * rules_.steady_ticks, rules_.grace_ticks));
+      is_broken_for(group, to, std::min(3 * rules_.steady_ticks, rules_.grace_ticks)) ||
+      (is_first_target && is_overdue(group, to));
   if (has_failed) plan_.failed_targets[group.id] = to;
   const bool is_needless = from == NodeId{0} && group.voters.size() >= wanted(group.id);
   if (has_failed || is_needless || list_.hosts.at(to).is_retired)
@@ -87,7 +106,7 @@ void Planner::continue_move(Group& group) {
 void Planner::heal(Group& group) {
   if (group.is_busy) return;
   for (const NodeId host : group.voters) {
-    if (has_lost(group, host) ||
+    if (has_lost(group, host) || is_overdue(group, host) ||
         is_broken_for(group, host, list_.hosts.at(host).is_retired ? 0 : rules_.grace_ticks))
       return replace(group, host);
   }
@@ -111,15 +130,25 @@ void Planner::replace(Group& group, NodeId from) {
     wait(group.id, "a change is under way");
     return order(group, Kind::remove, from);
   }
-  if (!has_room()) return;
-  NodeId to = target_for(group, from, targets_);
+  if (!may_begin_move()) return;
+  NodeId to = target_for(group, from, with_room(targets_, group, Room::Purpose::healing));
   // A group that fails everywhere must not keep the others from healing.
-  if (to == NodeId{0}) to = target_for(group, from, avoided_);
+  if (to == NodeId{0})
+    to = target_for(group, from, with_room(avoided_, group, Room::Purpose::healing));
   if (to != NodeId{0}) return begin_move(group, from, to);
   // A host cannot have two members of a group, so the lost one makes way for its successor.
   if (from != NodeId{0} && has_lost(group, from)) {
     wait(group.id, "a change is under way");
     return order(group, Kind::remove, from);
+  }
+  explain_lack_of_target(group, from);
+}
+
+void Planner::explain_lack_of_target(const Group& group, NodeId from) {
+  if (target_for(group, from, targets_) != NodeId{0}) {
+    return wait(group.id,
+                room_.has_moves() ? "other moves must end first"
+                                  : "no host has room for a replica; add a host");
   }
   const auto has_old_replica = [&](NodeId host) {
     return group.seen->stored_on.contains(host) && std::ranges::count(group.voters, host) == 0;
@@ -128,6 +157,33 @@ void Planner::replace(Group& group, NodeId from) {
     return wait(group.id, "an old replica has yet to be erased");
   if (group.id != kHostListGroup || from != NodeId{0})
     wait(group.id, "no host can take a replica; add a host");
+}
+
+/// It prefers the smallest replica that suffices, and otherwise the largest.
+void Planner::relieve(NodeId host) {
+  if (room_.excess_of(host) == 0) return;
+  std::vector<Group*> own;
+  for (Group& group : groups_) {
+    if (!group.is_busy && group.id != kHostListGroup && std::ranges::count(group.voters, host) > 0)
+      own.push_back(&group);
+  }
+  std::ranges::stable_sort(own, {}, [excess = room_.excess_of(host)](const Group* each) {
+    const std::uint64_t bytes = each->seen->bytes;
+    return std::pair(bytes < excess, bytes < excess ? excess - bytes : bytes);
+  });
+  for (Group* group : own) {
+    if (room_.excess_of(host) == 0 || !may_begin_move()) return;
+    const Hosts others = without(group->voters, host);
+    const NodeId to = target_for(*group, host, with_room(targets_, *group, Room::Purpose::other));
+    if (to != NodeId{0} && spread_.crowding(to, others) <= spread_.crowding(host, others))
+      begin_move(*group, host, to);
+  }
+  if (own.empty() || room_.excess_of(host) == 0) return;
+  const std::string& zone = list_.hosts.at(host).zone;
+  say(host,
+      room_.has_moves() ? " is above --max-disk-use, and other moves must end first"
+                        : " is above --max-disk-use, and no host has room; add a host" +
+                              (zone.empty() ? "" : " in the zone " + zone));
 }
 
 // --- what is better elsewhere
@@ -159,14 +215,14 @@ void Planner::shed(Group& group) {
 }
 
 void Planner::separate(Group& group, std::size_t zones) {
-  if (!is_calm_ || group.is_busy || !group.is_whole || !has_room() ||
+  if (!is_calm_ || group.is_busy || !group.is_whole || !may_begin_move() ||
       !spread_.could_improve(group.voters, zones))
     return;
   const auto crowding_of = [&](NodeId host, NodeId leaving) {
     return spread_.crowding(host, without(group.voters, leaving));
   };
   const NodeId from = most_crowded(group);
-  const NodeId to = target_for(group, from, targets_);
+  const NodeId to = target_for(group, from, with_room(targets_, group, Room::Purpose::other));
   if (to != NodeId{0} && crowding_of(to, from) < crowding_of(from, from))
     return begin_move(group, from, to);
   // The list of hosts is founded before the machines are known.
@@ -176,32 +232,50 @@ void Planner::separate(Group& group, std::size_t zones) {
     wait(group.id, "an old replica has yet to be erased");
 }
 
-/// A difference of one replica stays, so an even cluster never moves anything. A group of which the
-/// target still stores an old replica comes last, and must wait.
-bool Planner::even_out_one() {
-  for (const NodeId to : spread_.emptiest(targets_)) {
+/// The fullest voter that could give its replica to `to` at no cost to the zones, or 0. A
+/// difference of one replica stays, so an even cluster never moves anything.
+NodeId Planner::fullest_giver(const Group& group, NodeId to) {
+  NodeId fullest{0};
+  auto least_load = spread_.load[to] + 2;
+  for (const NodeId from : group.voters) {
+    if (spread_.load[from] < least_load) continue;
+    const Hosts others = without(group.voters, from);
+    if (spread_.crowding(to, others) > spread_.crowding(from, others)) continue;
+    fullest = from;
+    least_load = spread_.load[from];
+  }
+  return fullest;
+}
+
+/// A host without room leaves `takers`, so that the next one of its zone gets a turn. A group of
+/// which the target still stores an old replica comes last, and must wait.
+bool Planner::even_out_one(Hosts& takers) {
+  for (const NodeId to : spread_.emptiest(takers)) {
+    bool lacks_room = false;
     std::tuple<bool, std::int64_t, std::uint64_t> most;
     std::optional<std::pair<Group*, NodeId>> chosen;
     for (Group& group : groups_) {
       if (group.is_busy || !group.is_whole || group.id == kHostListGroup ||
           std::ranges::count(group.voters, to) > 0)
         continue;
-      const bool can_begin = !group.seen->stored_on.contains(to);
-      for (const NodeId from : group.voters) {
-        const std::tuple weight(can_begin, spread_.load[from], hub::default_rank(group.id, to));
-        if (spread_.load[from] < spread_.load[to] + 2 || weight < most) continue;
-        const Hosts others = without(group.voters, from);
-        if (spread_.crowding(to, others) > spread_.crowding(from, others)) continue;
-        most = weight;
-        chosen.emplace(&group, from);
+      if (!room_.fits(group.id, to, Room::Purpose::other)) {
+        lacks_room = true;
+        continue;
       }
+      const NodeId from = fullest_giver(group, to);
+      if (from == NodeId{0}) continue;
+      const bool can_begin = !group.seen->stored_on.contains(to);
+      const std::tuple weight(can_begin, spread_.load[from], hub::default_rank(group.id, to));
+      if (weight < most) continue;
+      most = weight;
+      chosen.emplace(&group, from);
     }
-    if (!chosen) continue;
     if (std::get<bool>(most)) {
       begin_move(*chosen->first, chosen->second, to);
       return true;
     }
-    wait(chosen->first->id, "an old replica has yet to be erased");
+    if (chosen) wait(chosen->first->id, "an old replica has yet to be erased");
+    if (lacks_room) return std::erase(takers, to) > 0;
   }
   return false;
 }

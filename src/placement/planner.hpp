@@ -2,6 +2,7 @@
 #pragma once
 
 #include "placement/plan.hpp"
+#include "placement/room.hpp"
 #include "placement/spread.hpp"
 
 namespace raftkit::placement {
@@ -35,7 +36,7 @@ class Planner {
   [[nodiscard]] bool has_namesake(const ListedHost& absent) const;
   [[nodiscard]] bool is_among_founders(NodeId host) const;
   void review_report(NodeId id, const ListedHost& listed, const HostReport& report);
-  void say(NodeId host, const char* what) {
+  void say(NodeId host, const std::string& what) {
     plan_.overview.waiting.push_back("host " + list_.name_of(host) + what);
   }
   void begin();
@@ -52,29 +53,38 @@ class Planner {
   void heal(Group& group);
   void vacate(Group& group);
   void replace(Group& group, NodeId from);
+  void explain_lack_of_target(const Group& group, NodeId from);
+  void relieve(NodeId host);
   [[nodiscard]] NodeId most_crowded(const Group& group);
   void shed(Group& group);
   void separate(Group& group, std::size_t zones);
-  [[nodiscard]] bool even_out_one();
+  [[nodiscard]] NodeId fullest_giver(const Group& group, NodeId to);
+  [[nodiscard]] bool even_out_one(Hosts& takers);
   void even_out_leaders();
   void begin_move(Group& group, NodeId from, NodeId to);
   void count_move(const Order& move);
   void order(Group& group, Order::Kind kind, NodeId from, NodeId to = {});
   [[nodiscard]] NodeId target_for(const Group& group, NodeId from, Hosts candidates);
+  [[nodiscard]] Hosts with_room(Hosts candidates, const Group& group, Room::Purpose purpose) const;
   [[nodiscard]] std::size_t wanted(GroupId group) const;
   [[nodiscard]] bool is_broken_for(const Group& group, NodeId host, std::uint64_t ticks) const;
+  /// Returns whether the host's member does not work, and has used up its grace.
+  [[nodiscard]] bool is_overdue(const Group& group, NodeId host) const;
   /// Returns whether the host runs, but no longer stores its member of the group.
   [[nodiscard]] bool has_lost(const Group& group, NodeId host) const;
   [[nodiscard]] bool is_recent(std::uint64_t time) const {
     return survey_.now < time + rules_.grace_ticks;
   }
-  [[nodiscard]] bool has_room() const { return plan_.overview.moves.size() < rules_.max_moves; }
+  [[nodiscard]] bool may_begin_move() const {
+    return plan_.overview.moves.size() < rules_.max_moves;
+  }
 
   const HostList& list_;
   const Survey& survey_;
   const Rules& rules_;
   Plan plan_;
   Spread spread_{list_};
+  Room room_{survey_};
   std::set<NodeId> used_;        // by any group
   Hosts active_;                 // neither retired nor dead
   Hosts targets_;                // those of them that may get a replica now

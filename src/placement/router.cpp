@@ -1,8 +1,11 @@
 #include "placement/router.hpp"
 
 #include <algorithm>
+#include <mutex>
 
 #include "base/records.hpp"
+#include "hub/memory.hpp"
+#include "placement/spread.hpp"
 #include "sessions/encoding.hpp"
 
 namespace raftkit::placement {
@@ -42,44 +45,115 @@ class Router::Route final : public SessionRoute {
   GroupId group_;
 };
 
+/// The memory of the calls, which is shared out as that of the host's replicas is. So a group
+/// without a quorum leaves room for the others. Thread-safe.
+class Router::Budget {
+ public:
+  explicit Budget(std::size_t limit) : memory_(limit) {}
+
+  [[nodiscard]] bool take(GroupId group, std::size_t bytes) {
+    const std::lock_guard lock(mutex_);
+    std::size_t& held = held_[group];
+    if (memory_.refuses(held)) return false;
+    memory_.update(held, held + bytes);
+    return true;
+  }
+  void give_back(GroupId group, std::size_t bytes) {
+    const std::lock_guard lock(mutex_);
+    std::size_t& held = held_.at(group);
+    memory_.update(held, held - bytes);
+  }
+  [[nodiscard]] bool is_used() {
+    const std::lock_guard lock(mutex_);
+    return memory_.total() > 0;
+  }
+
+ private:
+  std::mutex mutex_;  // guards what follows; a call's bytes may be released on any thread
+  hub::Memory memory_;
+  std::map<GroupId, std::size_t> held_;
+};
+
+Router::Router(Site& site, LocalCalls& local)
+    : site_(site), local_(local), budget_(std::make_shared<Budget>(site.max_held_bytes())) {}
+
 // --- choosing a host
 
-/// The list may be out of date, or have no quorum, so after some failures any host gets its turn.
-NodeId Router::pick(GroupId group) {
-  Way& way = ways_[group];
-  if (site_.now() >= way.avoids_self_until && local_.usable(group) != nullptr) return site_.id();
-  if (site_.requests().can_reach(way.host)) return way.host;
+std::vector<NodeId> Router::reachable_voters(GroupId group) const {
   const auto listed = site_.list().groups.find(group);
-  std::vector<NodeId> hosts =
-      listed == site_.list().groups.end() ? std::vector<NodeId>() : listed->second.hosts;
-  const auto is_unreachable = [this](NodeId host) { return !site_.requests().can_reach(host); };
-  std::erase_if(hosts, is_unreachable);
+  if (listed == site_.list().groups.end()) return {};
+  std::vector<NodeId> hosts = listed->second.hosts;
+  std::erase_if(hosts, [this](NodeId host) { return !site_.requests().can_reach(host); });
+  return hosts;
+}
+
+/// Each replica first gets the chance to answer promptly. If all have failed lately, they are slow
+/// alike, and the call must stay with one. The list may also be out of date, or have no quorum, so
+/// after some failures any host gets its turn.
+Router::Choice Router::pick(GroupId group) {
+  Way& way = ways_[group];
+  std::erase_if(way.avoided_until, [this](const auto& each) { return each.second <= site_.now(); });
+  const auto is_promising = [&](NodeId host) {
+    return !way.avoided_until.contains(host) &&
+           (host == site_.id() ? local_.usable({group, Demand::prompt}) != nullptr
+                               : site_.requests().can_reach(host));
+  };
+  for (const NodeId host : {site_.id(), way.host}) {
+    if (is_promising(host)) return {host, Demand::prompt};
+  }
+  std::vector<NodeId> hosts = reachable_voters(group);
+  if (const auto next = std::ranges::find_if(hosts, is_promising); next != hosts.end())
+    return {way.host = *next, Demand::prompt};
+  if (site_.requests().can_reach(way.host)) return {way.host};
   if (hosts.empty() || (way.failures > 2 * hosts.size() && way.failures % 2 == 0)) {
     hosts = site_.peers();
     hosts.push_back(site_.id());
-    std::erase_if(hosts, is_unreachable);
+    std::erase_if(hosts, [this](NodeId host) { return !site_.requests().can_reach(host); });
   }
   const std::size_t turn =
       way.failures > 2 * site_.rules().replicas ? way.failures / 2 : way.failures;
-  return way.host = hosts.empty() ? NodeId() : hosts[turn % hosts.size()];
+  return {way.host = hosts.empty() ? NodeId() : hosts[turn % hosts.size()]};
 }
 
+/// A host is avoided for longer than it takes all replicas to give a call back.
 void Router::learn(GroupId group, NodeId host, const Outcome& outcome) {
   Way& way = ways_[group];
   if (outcome.error == Errc{} || outcome.is_final) {
+    const bool follows_hint =
+        site_.requests().can_reach(outcome.leader) && !way.avoided_until.contains(outcome.leader);
     way.failures = 0;
-    way.host = site_.requests().can_reach(outcome.leader) ? outcome.leader : host;
+    way.host = follows_hint ? outcome.leader : host;
     return;
   }
-  if (host == site_.id()) way.avoids_self_until = site_.now() + 5 * site_.timeout_ticks();
+  if (outcome.error == Errc::command_too_large || outcome.error == Errc::invalid_argument) return;
+  way.avoided_until[host] = site_.now() + (3 + 2 * site_.rules().replicas) * site_.timeout_ticks();
   if (host != way.host) return;  // Another call has moved on already.
   way.host = {};
   ++way.failures;
 }
 
-NodeId Router::leader_of(GroupId group) const {
-  const auto way = ways_.find(group);
-  return way == ways_.end() || way->second.failures > 0 ? NodeId() : way->second.host;
+void Router::find_leader(GroupId group, base::UniqueFunction<void(NodeId)> done) {
+  if (local_.usable({group}) != nullptr) return done(local_.leader_of(group));
+  ask_for_leader(group, without(reachable_voters(group), site_.id()), std::move(done));
+}
+
+/// A host of raftkit 0.6.0 does not answer, and then the way of the last call is the best guess.
+void Router::ask_for_leader(GroupId group,
+                            std::vector<NodeId> hosts,
+                            base::UniqueFunction<void(NodeId)> done) {
+  if (hosts.empty()) return done(ways_.contains(group) ? ways_.at(group).host : NodeId());
+  const NodeId host = hosts.back();
+  hosts.pop_back();
+  auto answered = [this, group, hosts, done = std::move(done)](const Result<Bytes>& reply) mutable {
+    const auto outcome = base::decode_record<Outcome>(reply);
+    outcome && outcome->leader != NodeId{0} ? done(outcome->leader)
+                                            : ask_for_leader(group, hosts, std::move(done));
+  };
+  site_.requests().ask(host,
+                       runtime::Topic::leader,
+                       base::encode_record(GroupCall{group, {}}),
+                       site_.timeout_ticks(),
+                       std::move(answered));
 }
 
 // --- calls
@@ -97,11 +171,15 @@ Result<Bytes> Router::admit(GroupId group, const Bytes& bytes) {
   if (site_.is_stopping()) return Errc::stopped;
   if (site_.is_impostor()) return Errc::store_mismatch;
   if (is_unknown(group)) return Errc::not_found;
-  if (*held_bytes_ >= site_.max_held_bytes()) return Errc::overloaded;
-  *held_bytes_ += bytes.size() + bytes_per_call;
-  const std::shared_ptr<const void> owner(
-      this, [held = held_bytes_, bytes](const void*) { *held -= bytes.size() + bytes_per_call; });
+  if (!budget_->take(group, bytes.size() + bytes_per_call)) return Errc::overloaded;
+  const std::shared_ptr<const void> owner(this, [budget = budget_, group, bytes](const void*) {
+    budget->give_back(group, bytes.size() + bytes_per_call);
+  });
   return Bytes::aliasing(owner, bytes.span());
+}
+
+bool Router::has_calls() const {
+  return budget_->is_used();
 }
 
 void Router::propose(GroupId group,
@@ -124,75 +202,87 @@ void Router::send(GroupId group,
                   const SessionRequest& request,
                   const SessionRoute::Terms& terms,
                   SessionRoute::Done done) {
+  // The stop waits only for what is under way, so a new command would end as commit_unknown.
+  if (site_.is_stopping() && !terms.is_repetition) return done(Errc::stopped, {});
   // A host that has just started admits a call before it knows the groups.
   if (site_.is_informed() && is_unknown(group)) return done(Errc::not_found, {});
-  const NodeId host = pick(group);
+  const auto [host, demand] = pick(group);
   if (host == NodeId{0}) return done(Errc::no_leader, {});
   const auto* numbered = std::get_if<SessionCommand>(&request);
   // The changes of the list may be applied twice.
   const bool may_repeat =
       numbered == nullptr || numbered->session != kNoSession || group == kHostListGroup;
-  auto answered =
-      [this, group, host, may_repeat, done = std::move(done)](const Outcome& outcome) mutable {
-        learn(group, host, outcome);
-        if (outcome.error == Errc{}) return done({}, {outcome.index, outcome.result});
-        if (outcome.error == Errc::commit_unknown && !may_repeat)
-          return done({}, {{}, sessions::encode_answer({SessionStatus::stale, {}, {}})});
-        done(outcome.error == Errc::stopped ? Errc::proposal_dropped : outcome.error, {});
-      };
-  if (host == site_.id()) return local_.propose(group, request, terms, std::move(answered));
+  auto answered = [this, group, host = host, may_repeat, done = std::move(done)](
+                      const Outcome& outcome) mutable {
+    learn(group, host, outcome);
+    if (outcome.error == Errc{}) return done({}, {outcome.index, outcome.result});
+    if (outcome.error == Errc::commit_unknown && !may_repeat)
+      return done({}, {{}, sessions::encode_answer({SessionStatus::stale, {}, {}})});
+    done(outcome.error == Errc::stopped ? Errc::proposal_dropped : outcome.error, {});
+  };
+  if (host == site_.id())
+    return local_.propose({group, demand}, request, terms, std::move(answered));
   auto encoded = encode_session_request(request, 0);
   if (!encoded) return answered({driver::code_of(encoded.error())});
   if (terms.call != nullptr && !terms.call->begin()) return answered({Errc::proposal_dropped});
-  ask(host, runtime::Topic::propose, {group, *std::move(encoded)}, std::move(answered));
+  const auto patience = static_cast<std::uint64_t>(terms.patience.count());
+  ask(host, {group, *std::move(encoded), {}, demand, patience}, {}, std::move(answered));
 }
 
-void Router::query(GroupId group,
-                   const Bytes& query,
-                   std::chrono::milliseconds retry_for,
-                   Answer done) {
+void Router::query(GroupId group, const Bytes& query, const QueryLimits& limits, Answer done) {
   auto admitted = admit(group, query);
   if (!admitted) return done(admitted.error());
-  attempt_query(
-      {group, *std::move(admitted)}, site_.now() + site_.ticks_in(retry_for), std::move(done));
+  const std::uint64_t attempts = site_.now() + site_.ticks_in(limits.retry_for);
+  attempt_query({group, *std::move(admitted)},
+                {attempts, std::max(attempts, site_.now() + site_.ticks_in(limits.timeout))},
+                std::move(done));
 }
 
-void Router::attempt_query(const GroupCall& call, std::uint64_t deadline, Answer done) {
-  if (is_closed_ || (done.call() != nullptr && done.call()->has_ended()))
+void Router::attempt_query(GroupCall call, Deadlines deadlines, Answer done) {
+  if (is_closed_ || site_.is_stopping() || (done.call() != nullptr && done.call()->has_ended()))
     return done(Errc::stopped);
   if (site_.is_informed() && is_unknown(call.group)) return done(Errc::not_found);
-  const NodeId host = pick(call.group);
+  const auto [host, demand] = pick(call.group);
+  call.demand = demand;
   auto answered =
-      [this, call, deadline, host, done = std::move(done)](const Outcome& outcome) mutable {
+      [this, call, deadlines, host = host, done = std::move(done)](const Outcome& outcome) mutable {
         learn(call.group, host, outcome);
         if (outcome.error == Errc{}) return done(outcome.result);
         if (outcome.is_final) return done(Error(outcome.error, std::string(outcome.result.view())));
-        if (site_.now() >= deadline)
+        if (site_.now() >= deadlines.attempts)
           return done(outcome.error == Errc::commit_unknown ? Errc::timed_out : outcome.error);
-        after(0, [this, call, deadline, done = std::move(done)]() mutable {
-          attempt_query(call, deadline, std::move(done));
+        after(0, [this, call, deadlines, done = std::move(done)]() mutable {
+          attempt_query(call, deadlines, std::move(done));
         });
       };
-  host == site_.id() ? local_.query(call.group, call.payload, std::move(answered))
-                     : ask(host, runtime::Topic::query, call, std::move(answered));
+  if (host == site_.id())
+    return local_.query({call.group, demand}, call.payload, std::move(answered));
+  ask(host, call, std::max(deadlines.answer, site_.now()) - site_.now(), std::move(answered));
 }
 
-/// The other host answers within its own request_timeout, so this one only covers a lost reply.
-void Router::ask(NodeId host, runtime::Topic topic, GroupCall call, LocalCalls::Done done) {
+/// A request ends when its host falls silent or its connection breaks. Otherwise that host answers
+/// when the caller's time is over, or its own request timeout if that is later.
+void Router::ask(NodeId host,
+                 GroupCall call,
+                 std::optional<std::uint64_t> query_ticks,
+                 LocalCalls::Done done) {
   call.history = site_.list().history_of(call.group);
   constexpr std::size_t envelope_bytes = 1'024;
   const std::size_t limit = site_.max_message_bytes();
   if (limit > 0 && call.payload.size() + envelope_bytes > limit)
     return done({.error = Errc::command_too_large, .is_final = true});
+  const std::chrono::milliseconds patience(call.patience_milliseconds);
+  const std::uint64_t ticks = std::max(query_ticks.value_or(site_.ticks_in(patience)),
+                                       site_.ticks_in(std::chrono::seconds(5)));
   site_.requests().ask(
       host,
-      topic,
+      query_ticks ? runtime::Topic::query : runtime::Topic::propose,
       base::encode_record(call),
-      site_.ticks_in(std::chrono::seconds(5)) + 4 * site_.timeout_ticks(),
-      [topic, done = std::move(done)](const Result<Bytes>& reply) mutable {
+      ticks + 4 * site_.timeout_ticks(),
+      [query_ticks, done = std::move(done)](const Result<Bytes>& reply) mutable {
         auto outcome = base::decode_record<Outcome>(reply);
         if (outcome) return done(*std::move(outcome));
-        if (topic == runtime::Topic::query && outcome.error() == Errc::message_too_large)
+        if (query_ticks && outcome.error() == Errc::message_too_large)
           return done({.error = Errc::message_too_large, .is_final = true});
         done({outcome.error() == Errc::not_supported ? Errc::no_leader : Errc::commit_unknown});
       });

@@ -1,8 +1,9 @@
 // Takes a call to a replica of its group, on this host or another one.
 #pragma once
 
-#include <atomic>
 #include <limits>
+#include <map>
+#include <memory>
 
 #include "placement/local_calls.hpp"
 #include "runtime/session_commands.hpp"
@@ -15,31 +16,42 @@ class Router {
  public:
   using Answer = detail::Completion<Result<Bytes>>;
 
-  Router(Site& site, LocalCalls& local) : site_(site), local_(local) {}
+  struct QueryLimits {
+    std::chrono::milliseconds retry_for;
+    /// A query that has begun on another host may take this long, if it is more.
+    std::chrono::nanoseconds timeout = {};
+  };
+  struct Choice {
+    NodeId host;  ///< 0 if none can be reached
+    Demand demand = Demand::any;
+  };
+
+  Router(Site& site, LocalCalls& local);
 
   void propose(GroupId group,
                const Bytes& command,
                const SessionClientOptions& options,
                runtime::SessionRoute::Done done);
-  void query(GroupId group, const Bytes& query, std::chrono::milliseconds retry_for, Answer done);
-  /// Returns the host that should get the next call, or 0 if none can be reached.
-  [[nodiscard]] NodeId pick(GroupId group);
+  void query(GroupId group, const Bytes& query, const QueryLimits& limits, Answer done);
+  /// Returns the host that should get the next call.
+  [[nodiscard]] Choice pick(GroupId group);
   /// Takes the outcome of a call into account for the next pick().
   void learn(GroupId group, NodeId host, const Outcome& outcome);
-  /// Returns the host that was last known to lead the group, or 0.
-  [[nodiscard]] NodeId leader_of(GroupId group) const;
+  /// Asks the group's replica here, or else those elsewhere, which host leads. It gives 0 for none.
+  void find_leader(GroupId group, base::UniqueFunction<void(NodeId)> done);
 
   void tick();
-  [[nodiscard]] bool has_calls() const { return *held_bytes_ > 0; }
+  [[nodiscard]] bool has_calls() const;
   /// Ends the calls that wait for their next attempt, and all later attempts.
   void close();
 
  private:
   class Route;
+  class Budget;
   struct Way {
     NodeId host;  // the other host that is asked
     std::size_t failures = 0;
-    std::uint64_t avoids_self_until = 0;
+    std::map<NodeId, std::uint64_t> avoided_until;  // the hosts that have failed lately
     std::shared_ptr<runtime::SessionCommands> session;
   };
 
@@ -50,16 +62,26 @@ class Router {
             const SessionRequest& request,
             const runtime::SessionRoute::Terms& terms,
             runtime::SessionRoute::Done done);
-  void attempt_query(const GroupCall& call, std::uint64_t deadline, Answer done);
-  void ask(NodeId host, runtime::Topic topic, GroupCall call, LocalCalls::Done done);
+  struct Deadlines {
+    std::uint64_t attempts = 0;
+    std::uint64_t answer = 0;
+  };
+  void attempt_query(GroupCall call, Deadlines deadlines, Answer done);
+  void ask(NodeId host,
+           GroupCall call,
+           std::optional<std::uint64_t> query_ticks,
+           LocalCalls::Done done);
+  void ask_for_leader(GroupId group,
+                      std::vector<NodeId> hosts,
+                      base::UniqueFunction<void(NodeId)> done);
+  [[nodiscard]] std::vector<NodeId> reachable_voters(GroupId group) const;
   void after(std::uint64_t ticks, base::UniqueFunction<void()> then);
 
   Site& site_;
   LocalCalls& local_;
   std::map<GroupId, Way> ways_;
   std::multimap<std::uint64_t, base::UniqueFunction<void()>> timers_;
-  std::shared_ptr<std::atomic<std::size_t>> held_bytes_ =
-      std::make_shared<std::atomic<std::size_t>>();
+  std::shared_ptr<Budget> budget_;
   // admit() is the only bound.
   std::shared_ptr<runtime::WaitingRoom> room_ =
       std::make_shared<runtime::WaitingRoom>(std::numeric_limits<std::size_t>::max());

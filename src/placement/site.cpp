@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/records.hpp"
+#include "base/reserve_log.hpp"
 #include "driver/peers/era.hpp"
 
 namespace raftkit::placement {
@@ -38,6 +39,11 @@ Rules Site::make_rules() const {
   for (const GroupId group : setup_.removed)
     made.first_groups[group].stage = Stage::removed;
   return made;
+}
+
+void Site::start() {
+  if (dynamic_cast<base::ReserveLog*>(&engine_.log()) != nullptr) engine_.hub().open_reserve();
+  connect();
 }
 
 void Site::tick() {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <limits>
 
 #include "raftkit/placement.hpp"
 
@@ -14,6 +15,15 @@ namespace raftkit::placement {
 /// the place of the files once they are durable. It is called on the strand.
 using SetAside = std::function<void(runtime::Group&, detail::Completion<Result<std::string>>)>;
 
+struct DiskSpace {
+  std::uint64_t free_bytes = std::numeric_limits<std::uint64_t>::max();
+  std::uint64_t used_bytes = 0;           ///< also by other programs
+  std::uint64_t reserve_bytes = 0;        ///< With less free space, the log takes no commands.
+  std::vector<std::uint64_t> sizes = {};  ///< of the files of the groups that were asked for
+};
+/// Measures the disk that holds the replicas. It may block.
+using MeasureDisk = std::function<DiskSpace(const std::vector<GroupId>&)>;
+
 struct Setup {
   PlacementOptions options;
   std::vector<Member> founding_hosts;
@@ -22,6 +32,7 @@ struct Setup {
   bool balances_leaders = true;
   SetAside set_aside = {};
   std::set<GroupId> removed = {};  ///< before the backup was taken
+  MeasureDisk measure = {};
 };
 
 [[nodiscard]] History history_of(const driver::Driver& replica);
@@ -51,6 +62,7 @@ class Site {
 
   // --- time and life
 
+  void start();
   void tick();
   [[nodiscard]] std::uint64_t now() const { return now_; }  ///< in ticks
   [[nodiscard]] std::chrono::nanoseconds clock() const {
@@ -103,7 +115,6 @@ class Site {
   /// Adopts that host's list if it is newer. `done` learns whether it has answered.
   void ask_for_list(
       NodeId host, const std::function<void(bool)>& done = [](bool) {});
-  void connect();
   /// Returns the linked hosts, except foreign ones and former founders, which may become foreign.
   [[nodiscard]] std::vector<NodeId> peers() const;
   [[nodiscard]] runtime::HostRequests& requests() { return engine_.host_requests(); }
@@ -130,6 +141,9 @@ class Site {
   }
   /// Records durably that the group lives elsewhere. Its leader can still invite this host.
   void never_found(GroupId group);
+  [[nodiscard]] std::uint64_t log_bytes() const { return engine_.hub().status().log_bytes; }
+  /// Runs a short job on the thread that reads and removes files.
+  void with_files(std::function<void()> job) { engine_.in_background(std::move(job)); }
   /// Runs work that may block on one of the host's threads.
   template <class Work>
   void in_background(Work work) {
@@ -138,6 +152,7 @@ class Site {
 
  private:
   [[nodiscard]] Rules make_rules() const;
+  void connect();
   void ask_for_news();
   void store_origin(std::uint64_t origin);
   /// Returns whether it has replicas of the application, and nothing says whose they are.

@@ -19,7 +19,7 @@ void StateStreams::serve() {
 
 void StateStreams::open(GroupId id, Reply reply) {
   constexpr std::size_t most_streams = 8;
-  const auto group = local_.usable(id);
+  const auto group = local_.usable({id});
   const auto node = site_.borrow(id);
   if (group == nullptr || node == nullptr) return reply(Errc::no_leader);
   if (streams_.size() >= most_streams) return reply(Errc::overloaded);

@@ -1,13 +1,14 @@
 #include "placement/survey.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "raftkit/host_types.hpp"
 
 namespace raftkit::placement {
 
-void Survey::take(const HostList& list, Round round) {
-  now = round.now;
+void Survey::take(const HostList& list, Round round, const Rules& rules) {
+  const std::uint64_t before = std::exchange(now, round.now);
   groups = {{kHostListGroup, {}}};
   for (const auto& [id, group] : list.groups)
     groups.try_emplace(id);
@@ -30,11 +31,28 @@ void Survey::take(const HostList& list, Round round) {
     }
   }
   note_broken();
+  note_troubles(before, rules);
+  // A host measures its disk once in an election timeout. Without a leader, a move is only hidden.
+  std::erase_if(moves, [&](const auto& each) {
+    const auto group = groups.find(each.first.first);
+    return group == groups.end() || list.is_removed(group->first) ||
+           (group->second.leader != NodeId{0} &&
+            before > each.second.seen_at + rules.steady_ticks / 2);
+  });
+}
+
+void Survey::note_moves(const std::vector<Order>& under_way) {
+  for (const Order& move : under_way)
+    moves[{move.group, move.to}] = {move.from, now};
 }
 
 void Survey::take_report(NodeId host, const HostReport& report) {
-  for (const GroupId id : report.stored) {
-    if (groups.contains(id)) groups.at(id).stored_on.insert(host);
+  for (std::size_t each = 0; each < report.stored.size(); ++each) {
+    const auto group = groups.find(report.stored[each]);
+    if (group == groups.end()) continue;
+    group->second.stored_on.insert(host);
+    if (report.disk && each < report.disk->sizes.size())
+      group->second.bytes = std::max(group->second.bytes, report.disk->sizes[each]);
   }
   for (const Order& order : report.working) {
     if (groups.contains(order.group)) groups.at(order.group).working[host] = order;
@@ -55,6 +73,34 @@ void Survey::note_broken() {
       broken_since[{id, member.host}] = known == before.end() ? now : known->second;
     }
   }
+}
+
+/// Kubernetes starts a pod that crashes at least every five minutes, and the grace is ten. So only
+/// a tenth of the grace without trouble counts as a recovery. A learner's snapshot may take any
+/// time.
+void Survey::note_troubles(std::uint64_t before, const Rules& rules) {
+  for (const auto& [id, group] : groups) {
+    // A long command keeps all replicas busy alike, and a new one would be no faster.
+    const bool does_any_work = std::ranges::any_of(group.led.members, &SeenMember::works);
+    for (const SeenMember& member : group.led.members) {
+      if (member.works || !(member.is_voter || member.has_run) || !hosts.contains(member.host))
+        continue;
+      const std::optional<HostReport>& report = hosts.at(member.host).report;
+      if (!does_any_work && report && report->can_take) continue;
+      const auto [trouble, is_new] = troubles.try_emplace({id, member.host});
+      if (!is_new && trouble->second.seen_at == before) trouble->second.ticks += now - before;
+      trouble->second.seen_at = now;
+    }
+  }
+  const std::uint64_t recovery_ticks = std::max(rules.steady_ticks, rules.grace_ticks / 10);
+  std::erase_if(troubles, [&](const auto& each) {
+    const auto group = groups.find(each.first.first);
+    if (group == groups.end() || !hosts.contains(each.first.second)) return true;
+    const auto& members = group->second.led.members;
+    return !members.empty() &&
+           (now >= each.second.seen_at + recovery_ticks ||
+            std::ranges::count(members, each.first.second, &SeenMember::host) == 0);
+  });
 }
 
 }  // namespace raftkit::placement

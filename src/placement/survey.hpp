@@ -1,11 +1,22 @@
 // What a coordinator knows from the hosts' reports.
 #pragma once
 
+#include <cstddef>
 #include <set>
 
 #include "placement/messages.hpp"
 
 namespace raftkit::placement {
+
+struct Rules {
+  std::map<GroupId, ListedGroup> first_groups;
+  std::size_t replicas = 3;
+  std::size_t max_moves = 1;
+  std::uint64_t grace_ticks = 0;
+  /// A host counts as steady after so long, and a learner gets three times this to come back.
+  std::uint64_t steady_ticks = 0;
+  bool balances_leaders = true;
+};
 
 /// All times are ticks of the coordinator's clock. A new coordinator starts with a new survey, so
 /// it may wait longer than its predecessor would have, but never less. Owner: the coordinator.
@@ -23,23 +34,39 @@ struct Survey {
     LedGroup led;
     std::set<NodeId> stored_on;
     std::map<NodeId, Order> working;
+    std::uint64_t bytes = 0;  ///< of its largest replica
   };
+  /// The time for which a member has not worked. A short spell of work does not end it.
+  struct Trouble {
+    std::uint64_t ticks = 0;
+    std::uint64_t seen_at = 0;
+  };
+  /// A move that is under way, or whose result the reports may not show yet.
+  struct Move {
+    NodeId from;
+    std::uint64_t seen_at = 0;
+  };
+  using Place = std::pair<GroupId, NodeId>;
   struct Round {
     std::uint64_t now = 0;
     std::map<NodeId, HostReport> reports;
     std::set<NodeId> heard;
   };
 
-  void take(const HostList& list, Round round);
+  void take(const HostList& list, Round round, const Rules& rules);
+  void note_moves(const std::vector<Order>& under_way);
 
   std::uint64_t now = 0;
   std::map<NodeId, Host> hosts = {};     ///< those of the list
   std::map<GroupId, Group> groups = {};  ///< those of the list, and kHostListGroup
-  std::map<std::pair<GroupId, NodeId>, std::uint64_t> broken_since = {};
+  std::map<Place, std::uint64_t> broken_since = {};
+  std::map<Place, Trouble> troubles = {};
+  std::map<Place, Move> moves = {};  ///< by their targets
 
  private:
   void take_report(NodeId host, const HostReport& report);
   void note_broken();
+  void note_troubles(std::uint64_t before, const Rules& rules);
 };
 
 }  // namespace raftkit::placement

@@ -86,6 +86,7 @@ void Sweeper::set_aside(runtime::Group& group) {
     // An operator may have recovered the group from this very replica meanwhile.
     if (site_.is_left_behind(id)) erase(id, member, "it is set aside");
   };
+  if (!disk_.can_copy(id)) return done(Error(Errc::out_of_space, "the copy would fill the disk"));
   site_.setup().set_aside(group, site_.back_in_strand<Result<std::string>>(done));
 }
 

@@ -4,7 +4,7 @@
 #include <map>
 #include <set>
 
-#include "placement/site.hpp"
+#include "placement/disk_watch.hpp"
 
 namespace raftkit::placement {
 
@@ -19,7 +19,7 @@ namespace raftkit::placement {
 /// Owner: the engine's strand.
 class Sweeper {
  public:
-  explicit Sweeper(Site& site) : site_(site) {}
+  Sweeper(Site& site, const DiskWatch& disk) : site_(site), disk_(disk) {}
 
   void tick();
   /// The coordinator has polled this host, so the list has a quorum.
@@ -31,6 +31,7 @@ class Sweeper {
   void erase(GroupId group, NodeId member, std::string_view reason);
 
   Site& site_;
+  const DiskWatch& disk_;
   HostListPtr reviewed_;
   std::set<GroupId> suspects_;  // stored groups whose replicas may have to be hidden
   std::set<GroupId> hidden_;

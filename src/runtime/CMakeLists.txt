@@ -1,5 +1,5 @@
 # This target also has the placement, which both the assembly and the simulator run.
-set(placement agent coordinator host_list local_calls placement plan plan_moves router site spread state_streams survey sweeper)
+set(placement agent coordinator disk_watch host_list local_calls placement plan plan_moves room router site spread state_streams survey sweeper)
 list(TRANSFORM placement REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/placement/\\0.cpp")
 set(own   answers.cpp apply_pool.cpp apply_worker.cpp boot_clock_posix.cpp disk_worker.cpp engine.cpp engine_log.cpp
           engine_peers.cpp engine_ports.cpp group.cpp group_calls.cpp group_log.cpp group_ports.cpp group_requests.cpp

@@ -1,5 +1,7 @@
 #include "runtime/host_requests.hpp"
 
+#include <utility>
+
 #include "raftkit/host_types.hpp"
 
 #include "runtime/engine.hpp"
@@ -45,14 +47,23 @@ void HostRequests::ask(
 void HostRequests::on_request(NodeId from, std::uint64_t id, const Bytes& request) {
   auto reply = [this, from, id](Result<Bytes> outcome) {
     if (is_stopped_) return;
-    if (is_self(from)) return on_reply(from, id, std::move(outcome));
-    const auto [group, marked] =
-        uses_group_0(from) ? std::pair(GroupId(), id | kReplyMark) : std::pair(kHostListGroup, id);
-    const auto sent = engine_.send_reply(group, from, marked, std::move(outcome));
-    if (!sent) static_cast<void>(engine_.send_reply(group, from, marked, sent.error()));
+    is_self(from) ? on_reply(from, id, std::move(outcome))
+                  : send_reply(from, id, std::move(outcome));
   };
   const auto handler = handlers_.find(static_cast<Topic>(id & 0xffU));
   handler == handlers_.end() ? reply(Errc::not_supported) : handler->second(from, request, reply);
+}
+
+/// The caller may wait for as long as it hears this host, so it must learn of a refused reply.
+void HostRequests::send_reply(NodeId to, std::uint64_t id, Result<Bytes> reply) {
+  const auto [group, marked] =
+      uses_group_0(to) ? std::pair(GroupId(), id | kReplyMark) : std::pair(kHostListGroup, id);
+  const auto sent = engine_.send_reply(group, to, marked, std::move(reply));
+  if (sent) return;
+  // The caller would take peer_unreachable to mean that its request has not arrived.
+  const Error error =
+      sent.error() == Errc::message_too_large ? sent.error() : Error(Errc::timed_out);
+  if (!engine_.send_reply(group, to, marked, error)) unanswered_.push_back({to, id, error});
 }
 
 bool HostRequests::maybe_take(NodeId from, std::uint64_t id, const Result<Bytes>& reply) {
@@ -66,6 +77,10 @@ bool HostRequests::maybe_take(NodeId from, std::uint64_t id, const Result<Bytes>
 }
 
 void HostRequests::tick() {
+  for (const Unanswered& each : std::exchange(unanswered_, {})) {
+    if (!is_stopped_ && engine_.hub().links().is_heard(each.from))
+      send_reply(each.from, each.id, each.error);
+  }
   pending_.tick([this](NodeId host) { return !can_reach(host); });
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <vector>
 
 #include "raftkit/transport.hpp"
 
@@ -21,7 +22,8 @@ enum class Topic : std::uint8_t {
   query = 4,
   state = 5,
   report = 6,
-  operation = 7
+  operation = 7,
+  leader = 8,
 };
 
 /// They travel as requests of kHostListGroup, which a host of 0.5.0 answers with peer_unreachable.
@@ -52,12 +54,21 @@ class HostRequests {
   void stop();
 
  private:
+  /// A request whose reply the transport has refused.
+  struct Unanswered {
+    NodeId from;
+    std::uint64_t id = 0;
+    Error error;
+  };
+
+  void send_reply(NodeId to, std::uint64_t id, Result<Bytes> reply);
   [[nodiscard]] bool uses_group_0(NodeId host) const;
   [[nodiscard]] bool is_self(NodeId host) const;
 
   Engine& engine_;
   std::map<Topic, Handler> handlers_;
   PendingRequests pending_;
+  std::vector<Unanswered> unanswered_;  // no more than the other hosts have asked
   std::uint64_t count_ = 0;
   bool is_stopped_ = false;
 };

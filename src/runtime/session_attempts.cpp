@@ -27,9 +27,9 @@ class Attempts : public std::enable_shared_from_this<Attempts> {
     const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(
         std::max(plan_.give_up_at, began_at_) - began_at_);
     // The driver must not take back a call of which an earlier copy may be applied.
-    link_->route->propose(plan_.make(),
-                          {plan_.version, left, plan_.may_be_applied ? nullptr : plan_.call},
-                          std::move(done));
+    const detail::CallPtr call = plan_.may_be_applied ? nullptr : plan_.call;
+    link_->route->propose(
+        plan_.make(), {plan_.version, left, call, plan_.may_be_applied}, std::move(done));
   }
 
  private:

@@ -25,6 +25,7 @@ class SessionRoute : public base::Interface {
     std::uint32_t version = 0;
     std::chrono::milliseconds patience{0};
     detail::CallPtr call = {};
+    bool is_repetition = false;  ///< An earlier copy may be applied.
   };
   using Done = detail::Completion<error_code, ProposeResult>;
 

@@ -165,16 +165,20 @@ void SessionCommands::settle(const NumbersPtr& numbers,
 void SessionCommands::open() {
   if (auto fits = options_.validate(); !fits) return take_waiting().done(fits.error().code(), {});
   if (std::exchange(is_opening_, true)) return;
+  const Clock::time_point give_up_at = now() + options_.retry_for;
   attempt(link_,
           {[session = options_.session]() -> SessionRequest { return OpenSession{session}; },
-           now() + options_.retry_for},
-          [self = shared_from_this()](error_code code, const SessionAnswer& answer) {
+           give_up_at},
+          [self = shared_from_this(), give_up_at](error_code code, const SessionAnswer& answer) {
             self->is_opening_ = false;
             if (code == Errc::commit_unknown)
               code = Errc::proposal_dropped;  // No command was sent.
             if (!code)
               self->open_ = std::make_shared<Numbers>(Numbers{SessionId{answer.index.value}});
-            while (code && !self->waiting_.empty())
+            // If only the time is up, the commands that came later get another opening.
+            const Clock::time_point soon = self->now() + kLongestSessionPause;
+            while (code && !self->waiting_.empty() &&
+                   (soon < give_up_at || self->waiting_.front().give_up_at <= soon))
               self->take_waiting().done(code, {});
             self->send_waiting();
           });

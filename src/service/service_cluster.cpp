@@ -75,7 +75,7 @@ void Replica::start_query(detail::Answer<Bytes> answer,
     return cluster->query(
         group_,
         std::move(question),
-        service_->session_options().retry_for,
+        {service_->session_options().retry_for, limits.timeout.value_or(std::chrono::seconds())},
         {with_limits(limits, explaining(*service_, use, group_, std::move(answer))),
          cluster->executor(),
          detail::Effect::read});

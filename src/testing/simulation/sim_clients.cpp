@@ -150,7 +150,7 @@ void SimClients::begin_routed(std::size_t client) {
     finish({}, answer->first, answer->second);
   };
   const Bytes query = Bytes::copy_of(std::string(1, static_cast<char>(input.key)));
-  layer.query(group_.id, query, options.retry_for, {done, layer.executor()});
+  layer.query(group_.id, query, {options.retry_for}, {done, layer.executor()});
 }
 
 void SimClients::propose(std::uint64_t id, SimReplica& node, std::uint64_t number) {
@@ -228,6 +228,8 @@ SimClients::Pending SimClients::take(std::uint64_t id) {
   world_.last_group = group_.id;
   Pending pending = std::move(pending_.at(id));
   pending_.erase(id);
+  if (world_.placement != nullptr)
+    world_.placement->check_delay(group_, pending.node, SimTime(pending.operation.call));
   plan_next(pending.client);
   return pending;
 }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "testing/simulation/fault_kinds.hpp"
+#include "testing/simulation/sim_placement.hpp"
 #include "testing/simulation/sim_progress.hpp"
 
 namespace raftkit::testing {
@@ -51,6 +52,9 @@ bool SimFaults::apply(const SimFaultStep& step) {
   victims_ = std::to_string(target.host.id().value);
   if (!inject(target)) return false;
 
+  const bool is_of_hosts =
+      kind.part == FaultKind::Part::disk || kind.part == FaultKind::Part::cluster;
+  if (world_.placement != nullptr && !is_of_hosts) world_.placement->excuse_delays();
   world_.trace.note(kind.name, target.host.id(), step.a, step.b, group.id);
   for (auto& [id, each] : world_.groups)
     each.history.fault(std::string(kind.name), victims_, kind.lasts ? step.lasts : SimTime(0));

@@ -26,7 +26,7 @@ SimHost::SimHost(SimWorld& world, NodeId id, Site site, Kind kind)
            {[this](GroupId each) -> SimGroup& { return group(each); },
             [this] { cut_compaction_short(); }}) {
   if (world.options.placed) store_ = StoreId{world.random.next() | 1U};
-  if (world.settings.disk_bytes) log_.files().set_size(*world.settings.disk_bytes);
+  if (world.settings.disk_bytes) disk_share = SimDisks::draw_share(world);
 }
 
 SimHost::Run::Run(SimHost& host)
@@ -54,6 +54,7 @@ Member SimHost::describe(NodeId member) const {
 void SimHost::start() {
   if (kind_ != Kind::duplicate) world_.network.set_power(id_, true);
   run_ = std::make_unique<Run>(*this);
+  if (world_.placement != nullptr) world_.placement->excuse_delays();
   if (!world_.is_level_held) is_upgraded = true;
   if (world_.options.unequal) choose_options();
   const bool was_damaged = log_.is_damaged();
@@ -227,6 +228,7 @@ void SimHost::crash(SimNetwork::Farewell farewell) {
     replica->release();
   run_.reset();
   if (world_.placement != nullptr) {
+    world_.placement->excuse_delays();
     for (const auto& [id, group] : world_.groups)
       group.clients->node_crashed(id_);
   }

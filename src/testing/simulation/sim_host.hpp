@@ -205,8 +205,9 @@ class SimHost final : private runtime::EngineTracer {
   [[nodiscard]] const SimMetrics& metrics() const { return *run_->metrics; }
 
   Faults faults;
-  bool is_upgraded = false;  ///< it does not run SimulationOptions::previous_release
-  std::uint32_t zone = 0;    ///< in a placed cluster
+  bool is_upgraded = false;      ///< it does not run SimulationOptions::previous_release
+  std::uint32_t zone = 0;        ///< in a placed cluster
+  std::uint64_t disk_share = 0;  ///< for SimSettings::group_bytes
 
  private:
   using Task = base::Scheduler::Task;

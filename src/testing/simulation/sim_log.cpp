@@ -130,7 +130,21 @@ Result<void> SimLog::write(std::span<const PersistBatch> batches) {
 }
 
 Result<std::vector<GroupId>> SimLog::write_groups(std::span<const PersistBatch> batches) {
-  auto skipped = shared().write_groups(batches);
+  return check_skipped(batches, shared().write_groups(batches));
+}
+
+Result<void> SimLog::check_room() {
+  return dynamic_cast<base::ReserveLog&>(files_.log()).check_room();
+}
+
+Result<std::vector<GroupId>> SimLog::write_into_reserve(std::span<const PersistBatch> batches) {
+  auto skipped = dynamic_cast<base::ReserveLog&>(files_.log()).write_into_reserve(batches);
+  world_.marks.hit_if(skipped.has_value(), "placement: a group writes into the reserve");
+  return check_skipped(batches, std::move(skipped));
+}
+
+Result<std::vector<GroupId>> SimLog::check_skipped(std::span<const PersistBatch> batches,
+                                                   Result<std::vector<GroupId>> skipped) {
   const std::set<GroupId> expected = record(batches, without_value(skipped));
   require(!skipped || std::set(skipped->begin(), skipped->end()) == expected,
           "storage: the log does not skip exactly the groups with a bad batch");

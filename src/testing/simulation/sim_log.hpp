@@ -14,6 +14,7 @@
 
 #include "raftkit/shared_log.hpp"
 
+#include "base/reserve_log.hpp"
 #include "storage/memory_log.hpp"
 #include "testing/simulation/sim_files.hpp"
 #include "testing/simulation/sim_world.hpp"
@@ -23,7 +24,7 @@ namespace raftkit::testing {
 /// Passes every call on to the log, compares the answer with what was written, and tells each
 /// group's checks what has become durable. After a crash, each group must hold what was durable and
 /// a prefix of its other changes. It outlives the host's process. Owner: that host.
-class SimLog final : public LogStorage, public SharedLog {
+class SimLog final : public LogStorage, public SharedLog, public base::ReserveLog {
  public:
   struct Hooks {
     std::function<SimGroup&(GroupId)> group;
@@ -68,6 +69,9 @@ class SimLog final : public LogStorage, public SharedLog {
   Result<void> move(std::span<const GroupId> groups) override;
   std::uint64_t used_bytes() override { return shared().used_bytes(); }
   std::vector<LogHolder> oldest() override { return shared().oldest(); }
+
+  Result<void> check_room() override;
+  Result<std::vector<GroupId>> write_into_reserve(std::span<const PersistBatch> batches) override;
 
   [[nodiscard]] SimFiles& files() { return files_; }
   [[nodiscard]] bool is_in_memory() const { return files_.kind() == SimLogKind::memory; }
@@ -116,6 +120,8 @@ class SimLog final : public LogStorage, public SharedLog {
   void add_model(const NewReplica& replica, const Result<void>& outcome);
   /// Returns the groups whose batches the log must skip.
   std::set<GroupId> record(std::span<const PersistBatch> batches, const Result<void>& outcome);
+  Result<std::vector<GroupId>> check_skipped(std::span<const PersistBatch> batches,
+                                             Result<std::vector<GroupId>> skipped);
   void record(const LogCompaction& compaction, const Result<void>& outcome);
   /// Keeps the first of the unsynced changes, and drops the others.
   void make_durable(GroupId group, Model& model, std::size_t changes);

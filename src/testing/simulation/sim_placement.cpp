@@ -46,7 +46,7 @@ SimPlacement::SimPlacement(SimWorld& world)
     host->zone = static_cast<std::uint32_t>(id.value % world.settings.zones);
 }
 
-placement::Setup SimPlacement::setup_of(const SimHost& host) const {
+placement::Setup SimPlacement::setup_of(SimHost& host) const {
   const SimSettings& settings = world_.settings;
   placement::Setup setup{settings.placement, {}};
   (settings.are_zones_machines ? setup.options.machine : setup.options.zone) =
@@ -55,6 +55,9 @@ placement::Setup SimPlacement::setup_of(const SimHost& host) const {
     require(world.returns != nullptr, "placement: a replica is set aside without a recovery");
     world.returns->on_set_aside(host, {group.id(), group.replica().member()});
     done(std::string());
+  };
+  setup.measure = [this, &host](const std::vector<GroupId>& groups) {
+    return disks_.measure(host, groups);
   };
   for (const auto& [id, other] : world_.hosts) {
     if (host.id().value > settings.founders) {
@@ -132,8 +135,24 @@ placement::ListChange SimPlacement::missing_in(const ClusterStatus& status) cons
   return change;
 }
 
+void SimPlacement::follow_advice(const std::string& reason) {
+  for (const auto& [id, each] : world_.hosts) {
+    if (each->faults.is_lost && reason.find("retire those") != std::string::npos) retire(*each);
+  }
+  if (reason.find("no host has room") == std::string::npos) return;
+  world_.marks.hit("placement: no host has room");
+  if (!world_.is_healed || !world_.settings.disk_bytes || world_.now() < next_purchase_) return;
+  next_purchase_ = world_.now() + seconds(12);
+  const bool names_zone = reason.find("in the zone") != std::string::npos;
+  add_host(names_zone ? std::optional(static_cast<std::uint32_t>(reason.back() - '0'))
+                      : std::nullopt);
+  world_.hosts.rbegin()->second->disk_share = SimDisks::kLargeShare;
+}
+
 void SimPlacement::look_after() {
+  disks_.update();
   watch_hosts();
+  watch_quorums();
   if (lacks_hosts() && chance(world_.random, 5)) add_host({});
   const SimHost* host = world_.now() < next_order_ ? nullptr : any_host();
   if (host == nullptr) return;
@@ -141,11 +160,8 @@ void SimPlacement::look_after() {
   placement::Placement& layer = host->placement();
   const ClusterStatus status = layer.status();
   if (status.is_paused && !paused_at_) paused_at_ = world_.now();
-  for (const std::string& reason : status.waiting) {
-    for (const auto& [id, each] : world_.hosts) {
-      if (each->faults.is_lost && reason.find("retire those") != std::string::npos) retire(*each);
-    }
-  }
+  for (const std::string& reason : status.waiting)
+    follow_advice(reason);
   const placement::ListChange change = missing_in(status);
   if (change.retired.empty() && change.added.empty() && !change.paused) return;
   busy_at_ = world_.now();
@@ -168,7 +184,8 @@ bool SimPlacement::is_untroubled() const {
          });
 }
 
-/// A replica may move only after an order, or after its host has had trouble for long.
+/// A replica may move only after an order, for lack of disk space, or after its host has had
+/// trouble for long. The coordinator adds up troubles that follow each other closely.
 void SimPlacement::watch_hosts() {
   const SimTime now = world_.now();
   for (const auto& [id, host] : world_.hosts) {
@@ -181,15 +198,19 @@ void SimPlacement::watch_hosts() {
          std::ranges::all_of(world_.groups, works)))
       continue;
     Trouble& trouble = troubles_.try_emplace(id, Trouble{now, now}).first->second;
-    trouble = {now > trouble.last_seen + kRest ? now : trouble.began, now};
+    trouble = {now > trouble.last_seen + 2 * kRest ? now : trouble.began, now};
     busy_at_ = now;
     if (world_.is_healed && now > trouble.began + seconds(20) &&
         world_.marks.excuses(host->has_outgrown_disk(), "excuse: the operator enlarges a disk"))
-      host->log().files().set_size(std::uint64_t{1} << 30);
-    if (now > trouble.began + world_.settings.placement.replace_after - kRest) note_cause();
+      host->disk_share = SimDisks::kLargeShare;
+    if (now > trouble.began + world_.settings.placement.replace_after - kRest ||
+        host->log().is_full() || host->log().is_failing())
+      note_cause();
   }
+  // A small disk may get or lose the room for a replica at any time.
+  has_cause_ = has_cause_ || world_.settings.disk_bytes;
   if (!waits_for().empty() || lacks_hosts() || is_paused_) busy_at_ = now;
-  if (now > busy_at_ + kRest) has_cause_ = may_move_ = false;
+  if (now > busy_at_ + kRest && !world_.settings.disk_bytes) has_cause_ = may_move_ = false;
   // The orders from before a pause have arrived by now.
   if (is_paused_ && paused_at_ && now > *paused_at_ + kRest && is_untroubled()) may_move_ = false;
   const bool is_held = (is_paused_ && paused_at_) || are_many_down();
@@ -199,8 +220,9 @@ void SimPlacement::watch_hosts() {
   check_voters(world_, most_voters_);
 }
 
-void SimPlacement::check_move(SimGroup& group) {
+void SimPlacement::check_move(SimGroup& group, SimHost& target) {
   group.disturb();
+  disks_.check_move(group, target);
   world_.marks.hit("placement: a move has its cause checked");
   require(may_move_, "caution: a replica of group ", group.id.value, " moves without a cause");
   const auto is_moving = [](const auto& each) {
@@ -213,6 +235,42 @@ void SimPlacement::check_move(SimGroup& group) {
 }
 
 // --- service
+
+void SimPlacement::watch_quorums() {
+  for (const auto& [id, host] : world_.hosts) {
+    if (!host->is_up()) continue;
+    const auto id_of = [](const ClusterStatus::Host& each) { return each.member.id; };
+    if (!host->is_responsive() || world_.path_faults > 0 ||
+        std::ranges::count(host->placement().status().hosts, id, id_of) == 0)
+      excuse_delays();
+  }
+  for (const auto& [id, group] : world_.groups) {
+    const auto works = [this, &group = group](NodeId voter) {
+      const SimReplica& replica = *group.replicas.at(voter);
+      SimHost& host = replica.host();
+      const auto is_blocked = [&host](const auto& each) {
+        return host.find(each.first) != nullptr && host.find(each.first)->faults.blocked > 0;
+      };
+      return replica.is_up() && replica.driver().is_published() && has_healthy_disk(host) &&
+             std::ranges::none_of(world_.groups, is_blocked);
+    };
+    if (group.faults > 0 || !core::is_quorum(group.membership(), works))
+      lacked_quorum_at_[id] = world_.now();
+  }
+}
+
+void SimPlacement::check_delay(const SimGroup& group, NodeId host, SimTime began) {
+  if (world_.returns != nullptr ||
+      began < std::max(disturbed_at_, lacked_quorum_at_[group.id]) + kRest)
+    return;
+  const auto has_bad_disk = [](const SimReplica* each) { return !has_healthy_disk(each->host()); };
+  world_.marks.hit_if(std::ranges::any_of(group.members(), has_bad_disk),
+                      "placement: a call is answered in time beside a bad disk");
+  if (world_.now() <= began + 5 * world_.settings.node.election_timeout) return;
+  fail("delay: a call on host " + to_string(host) + " has taken " +
+       std::to_string((world_.now() - began) / milliseconds(1)) +
+       " ms, although its group has had a working quorum" + world_.describe());
+}
 
 void SimPlacement::require_service() {
   const auto is_plain = [](const auto& each) {
@@ -285,6 +343,14 @@ void SimPlacement::settle() {
     if (world_.is_cut_short()) return;
     if (world_.now() > end) fail("placement: it does not end: " + waits_for() + world_.describe());
   }
+  for (SimHost* each : active()) {
+    const placement::DiskSpace space = disks_.measure(*each, {});
+    // The log may have grown since the host has last measured it.
+    require(load_of(*each) == 0 || 10 * space.free_bytes >= space.used_bytes,
+            "room: host ",
+            each->id(),
+            " keeps replicas on a disk that is nearly full");
+  }
   check_places();
   check_leaders();
   require_service();
@@ -298,11 +364,12 @@ std::size_t SimPlacement::load_of(const SimHost& host) const {
 
 void SimPlacement::check_places() const {
   const std::vector<SimHost*> hosts = active();
+  const bool has_room = !world_.settings.disk_bytes;  // for any spread
   std::set<std::uint32_t> zones;
   for (const SimHost* each : hosts) {
     zones.insert(each->zone);
     for (const SimHost* other : hosts)
-      require(each->zone != other->zone || load_of(*each) <= load_of(*other) + 1,
+      require(each->zone != other->zone || load_of(*each) <= load_of(*other) + 1 || !has_room,
               "balance: host ",
               each->id(),
               " has far more replicas than host ",
@@ -322,6 +389,7 @@ void SimPlacement::check_places() const {
     require(has_enough && used.size() == group.membership().members.size(),
             "placement: a group does not have its voters on active hosts",
             world_.describe());
+    if (!has_room) continue;
     const auto is_fatal = [&](std::uint32_t zone) { return 2 * used.count(zone) >= used.size(); };
     require(zones.size() < 3 || used.size() < 3 || (id != kHostListGroup && replicas != 3) ||
                 std::ranges::none_of(zones, is_fatal),

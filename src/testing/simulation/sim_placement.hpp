@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "testing/simulation/sim_disks.hpp"
 #include "testing/simulation/sim_host.hpp"
 
 namespace raftkit::testing {
@@ -18,7 +19,7 @@ class SimPlacement {
  public:
   explicit SimPlacement(SimWorld& world);
 
-  [[nodiscard]] placement::Setup setup_of(const SimHost& host) const;
+  [[nodiscard]] placement::Setup setup_of(SimHost& host) const;
   /// Returns a host that takes calls, or null.
   [[nodiscard]] SimHost* any_host();
   /// Repeats the orders that the list of hosts does not show yet, and watches for causes of moves.
@@ -32,8 +33,12 @@ class SimPlacement {
   bool pause();
   void resume() { is_paused_ = false; }
 
-  /// A leader has begun to add a replica to the group.
-  void check_move(SimGroup& group);
+  /// A leader has begun to add a replica on `target` to the group.
+  void check_move(SimGroup& group, SimHost& target);
+  /// Something other than a disk may hold calls up now.
+  void excuse_delays() { disturbed_at_ = world_.now(); }
+  /// A call has ended. It gets five election timeouts if the group has had a working quorum.
+  void check_delay(const SimGroup& group, NodeId host, SimTime began);
   /// Each host must answer for each group that has a quorum, unless a fault is worse than a host
   /// that is down.
   void require_service();
@@ -52,16 +57,22 @@ class SimPlacement {
   [[nodiscard]] bool is_untroubled() const;
   [[nodiscard]] placement::ListChange missing_in(const ClusterStatus& status) const;
   void note_cause() { has_cause_ = true, busy_at_ = world_.now(); }
+  void follow_advice(const std::string& reason);
   void watch_hosts();
+  void watch_quorums();
   void check_places() const;
   void check_leaders() const;
 
   SimWorld& world_;
+  SimDisks disks_{world_};
   std::uint64_t groups_;
   std::set<NodeId> retired_;
   bool is_paused_ = false;
   std::optional<SimTime> paused_at_;  // when a host first showed it
   SimTime next_order_{0};
+  SimTime next_purchase_{0};
+  SimTime disturbed_at_{0};
+  std::map<GroupId, SimTime> lacked_quorum_at_;
 
   struct Trouble {
     SimTime began;

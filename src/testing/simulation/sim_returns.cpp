@@ -35,7 +35,7 @@ void SimReturns::run() {
   }
   for (const auto& [id, host] : world_.hosts) {
     if (host->faults.is_lost) continue;
-    host->log().files().set_size(std::uint64_t{1} << 30);
+    host->log().files().set_size(host->disk_share = SimDisks::kLargeShare);
     hosts_.push_back(host.get());
   }
   require_service();

@@ -123,9 +123,11 @@ void choose_placement(base::Random& random,
                                                : 2 + random.below(3);
   choose(random, settings.state_padding_bytes, {5'000, 70'000});
   // A host may store two snapshots of each group, and receive a third.
-  if (chance(random, 30))
-    settings.disk_bytes = 3 * options.groups * settings.state_padding_bytes +
-                          (8 + random.below(10)) * SimFiles::kSegmentBytes;
+  if (!chance(random, 40)) return;
+  settings.disk_bytes = 3 * options.groups * settings.state_padding_bytes +
+                        (8 + random.below(10)) * SimFiles::kSegmentBytes;
+  while (settings.group_bytes.size() < options.groups)
+    settings.group_bytes.push_back(std::uint64_t{2} << (20 + random.below(5)));
 }
 
 }  // namespace

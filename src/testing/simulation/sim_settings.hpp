@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "raftkit/host.hpp"
 #include "raftkit/placement.hpp"
@@ -46,6 +47,8 @@ struct SimSettings {
   bool are_zones_machines = false;  ///< The hosts give their zone as PlacementOptions::machine.
   std::size_t state_padding_bytes = 0;
   std::optional<std::uint64_t> disk_bytes;  ///< beside the log's reserve; none: plenty
+  /// With `disk_bytes`, each replica of a group takes this much more when it has grown.
+  std::vector<std::uint64_t> group_bytes;
 
   // The longest times.
   SimTime loop_delay{0};

@@ -16,6 +16,7 @@
 
 #include "raftkit/host_types.hpp"
 
+#include "placement/disk_watch.hpp"
 #include "placement/sweeper.hpp"
 
 namespace raftkit::test::placement_plan {
@@ -27,6 +28,7 @@ using Numbers = std::vector<std::uint64_t>;
 constexpr std::uint64_t kSteadyTicks = 10;
 constexpr std::uint64_t kGraceTicks = 100;
 constexpr std::uint64_t kOrigin = 7;
+constexpr std::uint64_t kKeptBytes = 15;
 
 /// Hosts are numbered from 1, and so are groups. The first voter of a group leads it.
 struct Situation {
@@ -36,6 +38,11 @@ struct Situation {
   std::set<std::uint64_t> silent = {};
   std::set<std::uint64_t> retired = {};
   std::set<std::uint64_t> full = {};
+  std::set<std::uint64_t> hung = {};  ///< They report, but their replicas do not work.
+  Numbers free = {};                  ///< bytes of each host, of which it keeps kKeptBytes
+  Numbers sizes = {};                 ///< of the groups
+  std::uint64_t most_kept = kKeptBytes;
+  std::size_t max_moves = 1;
   std::uint64_t stale = 0;            ///< still stores a removed replica of each group
   std::uint64_t avoided = 0;          ///< A move of group 2 to it has just been called off.
   std::uint64_t dissenter = 0;        ///< It has another number of replicas.
@@ -97,7 +104,8 @@ placement::Survey::Round round_of(const Situation& given,
     led.term = Term{1};
     const auto add = [&, group_id = id](NodeId host, NodeId replaces) {
       const bool works = !given.silent.contains(host.value) && host.value != given.emptied;
-      led.members.push_back({host, replaces == NodeId{0}, false, works, !works, true, replaces});
+      const bool keeps_up = works && !given.hung.contains(host.value);
+      led.members.push_back({host, replaces == NodeId{0}, false, keeps_up, !works, true, replaces});
       if (host.value != given.emptied) round.reports[host].stored.push_back(group_id);
     };
     for (const NodeId host : group.hosts)
@@ -106,6 +114,13 @@ placement::Survey::Round round_of(const Situation& given,
   }
   for (std::size_t each = 1; given.stale != 0 && each <= given.voters.size(); ++each)
     round.reports[NodeId{given.stale}].stored.emplace_back(each);
+  for (auto& [host, report] : round.reports) {
+    if (given.free.empty()) break;
+    placement::DiskUse& disk =
+        report.disk.emplace(given.free.at(host.value - 1), kKeptBytes, given.most_kept);
+    for (const GroupId group : report.stored)
+      disk.sizes.push_back(given.sizes.at(group.value - 1));
+  }
   for (const std::uint64_t host : given.silent)
     round.reports.erase(NodeId{host});
   return round;
@@ -119,10 +134,12 @@ placement::Plan plan_for(const Situation& given) {
   placement::HostList list = list_of(given);
   placement::Survey survey;
   for (const std::uint64_t now : {std::uint64_t{0}, given.ticks})
-    survey.take(list, round_of(given, list, now));
+    survey.take(list, round_of(given, list, now), rules());
   if (given.avoided != 0) survey.hosts.at(NodeId{given.avoided}).failed_at[GroupId{2}] = survey.now;
   if (given.namesake != 0) list.apply({.dead = make_plan(list, survey, rules()).change.dead});
-  return make_plan(list, survey, rules());
+  placement::Rules own = rules();
+  own.max_moves = given.max_moves;
+  return make_plan(list, survey, own);
 }
 
 /// "KIND GROUP FROM>TO;" for each order.
@@ -235,6 +252,138 @@ TEST_CASE("The placement orders what each situation needs", "[placement]") {
   }
 }
 
+TEST_CASE("The placement moves only what fits, and relieves a host above its limit",
+          "[placement]") {
+  const std::vector<Numbers> three = {{1, 2, 3}, {2, 1, 3}, {3, 2, 1}};
+  const std::uint64_t unsteady = kSteadyTicks - 1;  // Nothing is evened out yet.
+  const std::vector<Case> cases = {
+      {"a replacement that just fits",
+       {.silent = {3}, .free = {50, 50, 50, 25}, .sizes = {10}},
+       "move 1 3>4;"},
+      {"one that does not",
+       {.silent = {3}, .free = {50, 50, 50, 24}, .sizes = {10}},
+       "",
+       "no host has room for a replica; add a host"},
+      {"a second spare host with room",
+       {.hosts = 5, .silent = {3}, .free = {50, 50, 50, 24, 25}, .sizes = {10}},
+       "move 1 3>5;"},
+      {"two replacements, of which one fits",
+       {.voters = {{1, 2, 3}, {2, 1, 3}},
+        .silent = {3},
+        .free = {50, 50, 50, 34},
+        .sizes = {10, 10},
+        .max_moves = 8},
+       "move 1 3>4;",
+       "other moves must end first"},
+      {"a small group behind one that does not fit",
+       {.voters = {{1, 2, 3}, {2, 1, 3}},
+        .silent = {3},
+        .free = {50, 50, 50, 34},
+        .sizes = {30, 10}},
+       "move 2 3>4;"},
+      {"a target whose limit rises with the replica",
+       {.silent = {3}, .free = {50, 50, 50, 34}, .sizes = {10}, .most_kept = 30},
+       "",
+       "no host has room"},
+      {"a host at its limit", {.free = {50, 50, 15, 90}, .sizes = {10}}, ""},
+      {"a host above it, which gives up the smallest replica that suffices",
+       {.voters = three,
+        .free = {50, 50, 5, 90},
+        .sizes = {2, 30, 12},
+        .max_moves = 8,
+        .ticks = unsteady},
+       "move 3 3>4;"},
+      {"one that must give up two",
+       {.voters = three,
+        .free = {50, 50, 5, 90},
+        .sizes = {2, 6, 5},
+        .max_moves = 8,
+        .ticks = unsteady},
+       "move 2 3>4;move 3 3>4;"},
+      {"a target that would come close to its own limit",
+       {.free = {50, 50, 5, 29}, .sizes = {10}},
+       "",
+       "is above --max-disk-use, and no host has room; add a host"},
+      {"a target in the wrong zone",
+       {.free = {50, 50, 5, 90}, .sizes = {10}, .zones = "abca"},
+       "",
+       "add a host in the zone c"},
+      {"an empty host without room",
+       {.voters = three, .free = {50, 50, 50, 29}, .sizes = {10, 10, 10}},
+       ""},
+      {"a crowded zone, and no room in the other",
+       {.free = {50, 50, 50, 29}, .sizes = {10}, .zones = "aabc"},
+       ""},
+      {"a hung replica within its grace",
+       {.hung = {3}, .ticks = kGraceTicks - 1},
+       "",
+       "does not work"},
+      {"a hung replica after its grace", {.hung = {3}}, "move 1 3>4;"},
+      {"replicas that are all busy", {.hung = {1, 2, 3}}, "", "does not work"},
+      {"a target that hangs", {.learner = 4, .hung = {4}}, "remove 1 4>0;"},
+  };
+  for (const Case& each : cases) {
+    INFO(each.name);
+    const placement::Plan plan = plan_for(each.situation);
+    CHECK(text_of(plan) == each.orders);
+    CHECK_THAT(Catch::Detail::stringify(plan.overview.waiting), Catch::Contains(each.waiting));
+  }
+}
+
+TEST_CASE("An empty host without room does not keep another from its share", "[placement]") {
+  const std::uint64_t small = GENERATE(4U, 5U);
+  Situation situation{.hosts = 5,
+                      .voters = {{1, 2, 3}, {2, 1, 3}},
+                      .free = {50, 50, 50, 50, 50},
+                      .sizes = {10, 10}};
+  situation.free.at(small - 1) = kKeptBytes;
+
+  CHECK(plan_for(situation).overview.moves.at(0).to == NodeId{9 - small});
+}
+
+TEST_CASE("A move that has just ended counts until its target has measured it", "[placement]") {
+  const Situation situation{.voters = {{1, 2, 4}, {2, 1, 3}},
+                            .retired = {3},
+                            .free = {50, 50, 50, 34},
+                            .sizes = {10, 10}};
+  const placement::HostList list = list_of(situation);
+  placement::Survey survey;
+  survey.take(list, round_of(situation, list, 0), rules());
+  survey.note_moves({{placement::Order::Kind::move, GroupId{1}, NodeId{3}, NodeId{4}}});
+
+  survey.take(list, round_of(situation, list, kSteadyTicks), rules());
+  CHECK(text_of(make_plan(list, survey, rules())).empty());
+
+  survey.take(list, round_of(situation, list, kSteadyTicks + 1), rules());
+  CHECK(text_of(make_plan(list, survey, rules())) == "move 2 3>4;");
+}
+
+TEST_CASE("A host in a crash loop is replaced, and one that recovers in between is not",
+          "[placement]") {
+  const std::uint64_t working_ticks = GENERATE(kSteadyTicks / 2, kSteadyTicks);
+  const placement::HostList list = list_of({});
+  placement::Survey survey;
+  std::string orders;
+  for (std::uint64_t now = 0; now < 2 * kGraceTicks && orders.empty(); ++now) {
+    const bool is_up = now % 40 < working_ticks;
+    survey.take(list, round_of(is_up ? Situation() : Situation{.silent = {3}}, list, now), rules());
+    orders = text_of(make_plan(list, survey, rules()));
+  }
+
+  CHECK(orders == (working_ticks < kSteadyTicks ? "move 1 3>4;" : ""));
+}
+
+TEST_CASE("A host keeps its share of the disk free, but no more than its data need",
+          "[placement]") {
+  constexpr std::uint64_t gigabyte = 1'000'000'000;
+  const placement::DiskSpace disk{100 * gigabyte, 900 * gigabyte, 32};
+
+  CHECK(bytes_to_keep(disk, 900 * gigabyte, 85) == 150 * gigabyte);
+  CHECK(bytes_to_keep(disk, 20 * gigabyte, 85) == 20 * gigabyte);
+  CHECK(bytes_to_keep(disk, 0, 85) == std::uint64_t{1} << 30);
+  CHECK(bytes_to_keep(disk, 900 * gigabyte, 100) == 48);
+}
+
 TEST_CASE("The placement evens out replicas, and separates those of one zone", "[placement]") {
   const Situation situation = GENERATE(Situation{.voters = {{1, 2, 3}, {2, 1, 3}}},  //
                                        Situation{.zones = "aabc"});
@@ -257,7 +406,7 @@ TEST_CASE("A cluster that had groups before its list founds none of them again",
   for (std::uint64_t now = 0; now < 2; ++now) {
     placement::Survey::Round round = round_of(situation, list, now);
     round.reports.at(NodeId{2}).has_history = has_history;
-    survey.take(list, round);
+    survey.take(list, round, rules());
     list.apply(make_plan(list, survey, first).change);
   }
 
@@ -289,7 +438,7 @@ TEST_CASE("A host with another directory of this cluster is listed anew", "[plac
     placement::Survey::Round round = round_of(situation, list, now);
     round.reports.at(NodeId{3}).self.member.store = StoreId{2};
     round.reports.at(NodeId{3}).origin = origin;
-    survey.take(list, round);
+    survey.take(list, round, rules());
   }
 
   const placement::Plan plan = make_plan(list, survey, rules());
@@ -303,7 +452,7 @@ TEST_CASE("Neither a late plan nor a host's options bring a removed group back",
   placement::HostList list = list_of(situation);
   const placement::ListedGroup before = list.groups.at(GroupId{1});
   placement::Survey survey;
-  survey.take(list, round_of(situation, list, 0));
+  survey.take(list, round_of(situation, list, 0), rules());
 
   list.apply({.removed = {GroupId{1}}});
   list.apply({.added = {{GroupId{1}, {}}}, .placed = {{GroupId{1}, before}}});
@@ -353,7 +502,7 @@ TEST_CASE("A list draws an origin only when no host can have one", "[placement]"
     taken = round.reports.at(NodeId{2}).origin = 9;
   }
   placement::Survey survey;
-  survey.take(list, round);
+  survey.take(list, round, rules());
 
   const placement::Plan plan = make_plan(list, survey, rules());
 

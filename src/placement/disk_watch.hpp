@@ -1,0 +1,39 @@
+// Measures the free disk space of this host, and the sizes of its replicas.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "placement/site.hpp"
+
+namespace raftkit::placement {
+
+/// Returns the free space below which a host with `own_bytes` of data is above its limit.
+[[nodiscard]] std::uint64_t bytes_to_keep(const DiskSpace& space,
+                                          std::uint64_t own_bytes,
+                                          std::uint32_t max_disk_use);
+
+/// Once in an election timeout it measures the free space, and a few replicas in turn. Owner: the
+/// engine's strand.
+class DiskWatch {
+ public:
+  explicit DiskWatch(Site& site) : site_(site) {}
+
+  void tick();
+  [[nodiscard]] DiskUse use_of(const std::vector<GroupId>& stored) const;
+  /// Returns whether a copy of the group's replica would leave the log its reserve.
+  [[nodiscard]] bool can_copy(GroupId group) const;
+
+ private:
+  [[nodiscard]] std::vector<GroupId> next_groups();
+
+  Site& site_;
+  DiskSpace space_{.free_bytes = 0};
+  std::map<GroupId, std::uint64_t> sizes_;
+  GroupId last_;  // that was measured
+  std::uint64_t next_tick_ = 0;
+  bool is_measuring_ = false;
+};
+
+}  // namespace raftkit::placement
