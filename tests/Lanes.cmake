@@ -10,7 +10,7 @@ set(RAFTKIT_LANE_quick
 # The long tests, by the step of .ci/release or the part of .ci/long that runs them. The first that matches has the test.
 set(RAFTKIT_LONG_PARTS simulations faults upgrade packages seeds clusters older ways)
 set(RAFTKIT_PART_simulations "property/.*_fresh")
-set(RAFTKIT_PART_faults "cluster/(faults_long|witness_under_faults_3|placed_faults|kubernetes|.*_quarter)")
+set(RAFTKIT_PART_faults "cluster/(faults_long|witness_under_faults_3|placed_faults|placed_full_disks.*|kubernetes|.*_quarter)")
 set(RAFTKIT_PART_upgrade "cluster/(mixed_versions|released_data)_${RAFTKIT_PREVIOUS_VERSION}" "cluster/(verdicts_after|placed)_upgrade")
 set(RAFTKIT_PART_packages "package/(containers|on_bare_debian|examples_of_0.[1-5].0|outside_(queue|sqlite|metastore|respkv|workq))")
 set(RAFTKIT_PART_seeds "property/(.*_model_large|.*_many.*)")

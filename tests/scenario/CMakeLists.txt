@@ -104,6 +104,13 @@ if(TARGET word-count)
   raftkit_test(cluster/placed_faults TIMEOUT 900
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/placed_faults.py --program $<TARGET_FILE:sharded-word-count>
             --directory ${CMAKE_CURRENT_BINARY_DIR}/placed_faults.data)
+  add_executable(filling_word_count filling_word_count.cpp)
+  target_link_libraries(filling_word_count PRIVATE raftkit::raftkit raftkit::rocksdb raftkit_warnings)
+  set(full_disks ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/placed_full_disks.py --program $<TARGET_FILE:filling_word_count>)
+  raftkit_test(cluster/placed_full_disks TIMEOUT 900 NEEDS raftkit-ctl
+    COMMAND ${full_disks} --directory ${CMAKE_CURRENT_BINARY_DIR}/placed_full_disks.data)
+  raftkit_test(cluster/placed_full_disks_8 TIMEOUT 900 NEEDS raftkit-ctl
+    COMMAND ${full_disks} --directory ${CMAKE_CURRENT_BINARY_DIR}/placed_full_disks_8.data --rocksdb-threads=8)
   raftkit_test(cluster/placed_upgrade TIMEOUT 900 NEEDS released_${RAFTKIT_PREVIOUS_VERSION} raftkit-ctl raftkit-inspect
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/placed_upgrade.py --program $<TARGET_FILE:sharded-word-count>
             --older ${RAFTKIT_PREVIOUS_COMMIT} --directory ${CMAKE_CURRENT_BINARY_DIR}/placed_upgrade.data)
