@@ -3,7 +3,7 @@
 
 conda_packages=(
   gxx cmake ninja pkg-config libboost-devel libprotobuf openssl leveldb spdlog yaml-cpp prometheus-cpp libnghttp2 snappy zlib
-  libxcrypt libsqlite
+  libxcrypt libsqlite rocksdb
 )
 
 # use_conda_forge PREFIX [PACKAGE...]: installs today's conda_packages and these in PREFIX, and makes this shell build with
