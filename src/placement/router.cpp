@@ -132,7 +132,13 @@ void Router::learn(GroupId group, NodeId host, const Outcome& outcome) {
   ++way.failures;
 }
 
+/// A host that has just started serves calls through its peers before it has their list.
 void Router::find_leader(GroupId group, base::UniqueFunction<void(NodeId)> done) {
+  if (!site_.is_informed() && !is_closed_) {
+    return after(0, [this, group, done = std::move(done)]() mutable {
+      find_leader(group, std::move(done));
+    });
+  }
   if (local_.usable({group}) != nullptr) return done(local_.leader_of(group));
   ask_for_leader(group, without(reachable_voters(group), site_.id()), std::move(done));
 }

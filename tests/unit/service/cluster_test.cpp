@@ -336,6 +336,13 @@ TEST_CASE("Hosts that a recovery has left behind set their replicas aside, and g
   CHECK(std::stoi(ask(lost.start(0, options), "a")) >= 3);
 }
 
+TEST_CASE("A host that has just started locates a group") {
+  Cluster cluster(3);
+  found_three(cluster);
+
+  CHECK(must(cluster.add(3).locate()).size() == 3);
+}
+
 TEST_CASE("The commands that an old replica has not applied are set aside too") {
   Cluster cluster(3);
   found_three(cluster);
