@@ -181,8 +181,8 @@ void Planner::relieve(NodeId host) {
   if (own.empty() || room_.excess_of(host) == 0) return;
   const std::string& zone = list_.hosts.at(host).zone;
   say(host,
-      room_.has_moves() ? " is above --max-disk-use, and other moves must end first"
-                        : " is above --max-disk-use, and no host has room; add a host" +
+      room_.has_moves() ? " is low on disk space, and other moves must end first"
+                        : " is low on disk space, and no host has room; free some, or add a host" +
                               (zone.empty() ? "" : " in the zone " + zone));
 }
 

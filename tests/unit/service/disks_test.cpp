@@ -93,7 +93,7 @@ TEST_CASE("A full host gives up its replicas at once, and erases them") {
   cluster.found_three();
   cluster.troubles[2].is_full = true;
   CHECK(ask(cluster.hosts[2], "a") == "2");
-  wait_until([&] { return cluster.says(0, "no host has room; add a host"); });
+  wait_until([&] { return cluster.says(0, "no host has room; free some, or add a host"); });
 
   cluster.add(3);
 

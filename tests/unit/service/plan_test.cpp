@@ -303,7 +303,7 @@ TEST_CASE("The placement moves only what fits, and relieves a host above its lim
       {"a target that would come close to its own limit",
        {.free = {50, 50, 5, 29}, .sizes = {10}},
        "",
-       "is above --max-disk-use, and no host has room; add a host"},
+       "is low on disk space, and no host has room; free some, or add a host"},
       {"a target in the wrong zone",
        {.free = {50, 50, 5, 90}, .sizes = {10}, .zones = "abca"},
        "",
