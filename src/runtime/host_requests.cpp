@@ -59,7 +59,11 @@ void HostRequests::send_reply(NodeId to, std::uint64_t id, Result<Bytes> reply) 
   const auto [group, marked] =
       uses_group_0(to) ? std::pair(GroupId(), id | kReplyMark) : std::pair(kHostListGroup, id);
   const auto sent = engine_.send_reply(group, to, marked, std::move(reply));
-  if (sent) return;
+  if (sent) {
+    constexpr std::size_t most_remembered = 16'384;
+    if (answered_.size() == most_remembered) answered_.pop_front();
+    return answered_.push_back({to, id, now_});
+  }
   // The caller would take peer_unreachable to mean that its request has not arrived.
   const Error error =
       sent.error() == Errc::message_too_large ? sent.error() : Error(Errc::timed_out);
@@ -76,7 +80,22 @@ bool HostRequests::maybe_take(NodeId from, std::uint64_t id, const Result<Bytes>
   return true;
 }
 
+/// Each direction has its own connection. Host 4 answers host 5, and its connection breaks with the
+/// reply inside. Host 5 soon hears host 4 again, and would wait for as long as its caller does. It
+/// ignores the error if the reply has arrived.
+void HostRequests::on_lost(NodeId host) {
+  for (const Answered& each : answered_) {
+    if (each.from == host) unanswered_.push_back({host, each.id, Errc::timed_out});
+  }
+  std::erase_if(answered_, [host](const Answered& each) { return each.from == host; });
+  pending_.fail(host, Errc::peer_unreachable);
+}
+
 void HostRequests::tick() {
+  ++now_;
+  const std::uint64_t timeout_ticks = engine_.options().hub.election_timeout_ticks;
+  while (!answered_.empty() && answered_.front().at + 2 * timeout_ticks < now_)
+    answered_.pop_front();
   for (const Unanswered& each : std::exchange(unanswered_, {})) {
     if (!is_stopped_ && engine_.hub().links().is_heard(each.from))
       send_reply(each.from, each.id, each.error);

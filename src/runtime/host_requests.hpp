@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <vector>
@@ -49,16 +50,23 @@ class HostRequests {
   }
   /// Returns false for a reply of group 0 that is the application's.
   [[nodiscard]] bool maybe_take(NodeId from, std::uint64_t id, const Result<Bytes>& reply);
-  void on_lost(NodeId host) { pending_.fail(host, Errc::peer_unreachable); }
+  /// The connection to `host` has broken.
+  void on_lost(NodeId host);
   void tick();
   void stop();
 
  private:
-  /// A request whose reply the transport has refused.
+  /// A request whose reply the transport has refused, or may have lost.
   struct Unanswered {
     NodeId from;
     std::uint64_t id = 0;
     Error error;
+  };
+
+  struct Answered {
+    NodeId from;
+    std::uint64_t id = 0;
+    std::uint64_t at = 0;  ///< in ticks
   };
 
   void send_reply(NodeId to, std::uint64_t id, Result<Bytes> reply);
@@ -69,6 +77,8 @@ class HostRequests {
   std::map<Topic, Handler> handlers_;
   PendingRequests pending_;
   std::vector<Unanswered> unanswered_;  // no more than the other hosts have asked
+  std::deque<Answered> answered_;       // lately, so the reply may still be on its way
+  std::uint64_t now_ = 0;               // in ticks
   std::uint64_t count_ = 0;
   bool is_stopped_ = false;
 };
