@@ -77,7 +77,13 @@ void Coordinator::decide() {
     if (site_.requests().can_reach(id)) round_.heard.insert(id);
   }
   survey_.take(*planned_for_, std::exchange(round_, {}), site_.rules());
-  Plan next = make_plan(*planned_for_, survey_, site_.rules());
+  // A move that the previous coordinator has just finished may not show in the free space yet.
+  std::optional<Rules> cautious;
+  const auto own = survey_.hosts.find(site_.id());
+  if (own != survey_.hosts.end() &&
+      site_.now() < own->second.missed_at + site_.rules().steady_ticks / 2)
+    cautious.emplace(site_.rules()).max_moves = 0;
+  Plan next = make_plan(*planned_for_, survey_, cautious ? *cautious : site_.rules());
   for (const auto& [group, host] : next.failed_targets)
     survey_.hosts.at(host).failed_at[group] = site_.now();
   survey_.note_moves(next.overview.moves);
