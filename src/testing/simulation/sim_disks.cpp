@@ -32,8 +32,11 @@ std::uint64_t SimDisks::bytes_on(SimHost& host) const {
   return bytes;
 }
 
-void SimDisks::update() const {
+void SimDisks::update() {
   if (!world_.settings.disk_bytes) return;
+  for (const auto& [id, group] : world_.groups) {
+    if (!group.membership().members.empty()) founded_at_.try_emplace(id, world_.now());
+  }
   for (const auto& [id, host] : world_.hosts) {
     const std::uint64_t left = host->disk_share - std::min(host->disk_share, bytes_on(*host));
     if (!host->log().is_full()) host->log().files().set_size(*world_.settings.disk_bytes + left);
@@ -52,12 +55,13 @@ placement::DiskSpace SimDisks::measure(SimHost& host, const std::vector<GroupId>
   return space;
 }
 
-/// The coordinator knows the sizes as they were a few seconds ago.
+/// The coordinator knows the sizes as they were a few seconds ago, when a new group had none.
 void SimDisks::check_move(const SimGroup& group, SimHost& target) const {
   const SimTime measured = world_.now() - seconds(6);
   if (!world_.settings.disk_bytes || bytes_of(group.id, measured) == 0) return;
   std::uint64_t bytes = 0;
   for (const auto& [id, each] : world_.groups) {
+    if (!founded_at_.contains(id) || founded_at_.at(id) > measured) continue;
     if (id == group.id || hub::member_on(each.membership(), target.id()) != nullptr)
       bytes += bytes_of(id, measured);
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "testing/simulation/sim_host.hpp"
@@ -21,7 +22,7 @@ class SimDisks {
   [[nodiscard]] static std::uint64_t draw_share(SimWorld& world);
 
   /// Lets the replicas grow, arrive and leave.
-  void update() const;
+  void update();
   [[nodiscard]] placement::DiskSpace measure(SimHost& host,
                                              const std::vector<GroupId>& groups) const;
   /// A leader has begun to add a replica of the group on `target`.
@@ -33,6 +34,7 @@ class SimDisks {
   [[nodiscard]] std::uint64_t bytes_on(SimHost& host) const;
 
   SimWorld& world_;
+  std::map<GroupId, SimTime> founded_at_;
 };
 
 }  // namespace raftkit::testing
