@@ -24,7 +24,7 @@ std::vector<GroupId> DiskWatch::next_groups() {
   std::vector<GroupId> groups = site_.catalog().groups();
   std::erase_if(sizes_,
                 [&](const auto& each) { return !std::ranges::binary_search(groups, each.first); });
-  std::ranges::rotate(groups, std::ranges::upper_bound(groups, last_));
+  std::rotate(groups.begin(), std::ranges::upper_bound(groups, last_), groups.end());
   groups.resize(std::min(groups.size(), most_at_once));
   if (!groups.empty()) last_ = groups.back();
   return groups;

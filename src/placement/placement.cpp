@@ -311,9 +311,10 @@ Result<std::vector<Member>> Placement::hosts_of(GroupId group, NodeId leader) {
   const HostList& list = site_.list();
   std::vector<NodeId> hosts =
       list.groups.contains(group) ? list.groups.at(group).hosts : std::vector<NodeId>();
-  std::ranges::stable_partition(hosts, [leader](NodeId host) { return host == leader; });
-  std::ranges::stable_partition(hosts,
-                                [this](NodeId host) { return site_.requests().can_reach(host); });
+  std::stable_partition(
+      hosts.begin(), hosts.end(), [leader](NodeId host) { return host == leader; });
+  std::stable_partition(
+      hosts.begin(), hosts.end(), [this](NodeId host) { return site_.requests().can_reach(host); });
   std::vector<Member> found;
   for (const NodeId host : hosts) {
     if (list.hosts.contains(host)) found.push_back(list.hosts.at(host).member);
