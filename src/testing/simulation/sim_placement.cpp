@@ -20,6 +20,15 @@ bool has_voter(const SimGroup& group, const SimHost& host) {
   return member != nullptr && group.membership().is_voter(member->id);
 }
 
+bool works_fully(const SimWorld& world, SimHost& host) {
+  const auto works = [&host](const auto& group) {
+    const SimReplica* replica = host.find(group.first);
+    return !has_voter(group.second, host) || (replica != nullptr && replica->faults.blocked == 0);
+  };
+  return host.is_responsive() && has_healthy_disk(host) && world.path_faults == 0 &&
+         std::ranges::all_of(world.groups, works);
+}
+
 void check_voters(const SimWorld& world, std::map<GroupId, std::size_t>& most_voters) {
   const std::size_t replicas = world.settings.placement.replicas;
   for (const auto& [id, group] : world.groups) {
@@ -189,14 +198,7 @@ bool SimPlacement::is_untroubled() const {
 void SimPlacement::watch_hosts() {
   const SimTime now = world_.now();
   for (const auto& [id, host] : world_.hosts) {
-    const auto works = [&host = *host](const auto& group) {
-      const SimReplica* replica = host.find(group.first);
-      return !has_voter(group.second, host) || (replica != nullptr && replica->faults.blocked == 0);
-    };
-    if ((host->faults.is_lost && load_of(*host) == 0) ||
-        (host->is_responsive() && has_healthy_disk(*host) && world_.path_faults == 0 &&
-         std::ranges::all_of(world_.groups, works)))
-      continue;
+    if ((host->faults.is_lost && load_of(*host) == 0) || works_fully(world_, *host)) continue;
     Trouble& trouble = troubles_.try_emplace(id, Trouble{now, now}).first->second;
     trouble = {now > trouble.last_seen + 2 * kRest ? now : trouble.began, now};
     busy_at_ = now;
