@@ -29,7 +29,10 @@ TEST_CASE("After a failed flush, no command is lost or carried out again, and re
   auto younger = state.begin_sync();
   state.files.is_full = true;
   held.unlock();
-  CHECK((!get(std::move(older)) && !get(std::move(younger))));
+  const auto older_outcome = get(std::move(older));
+  const auto younger_outcome = get(std::move(younger));
+  CHECK_FALSE(older_outcome.has_value());
+  CHECK_FALSE(younger_outcome.has_value());
   const auto reader = state.machine->database();
 
   state.files.is_full = false;

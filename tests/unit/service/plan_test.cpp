@@ -116,8 +116,8 @@ placement::Survey::Round round_of(const Situation& given,
     round.reports[NodeId{given.stale}].stored.emplace_back(each);
   for (auto& [host, report] : round.reports) {
     if (given.free.empty()) break;
-    placement::DiskUse& disk =
-        report.disk.emplace(given.free.at(host.value - 1), kKeptBytes, given.most_kept);
+    placement::DiskUse& disk = report.disk.emplace(
+        placement::DiskUse{given.free.at(host.value - 1), kKeptBytes, given.most_kept});
     for (const GroupId group : report.stored)
       disk.sizes.push_back(given.sizes.at(group.value - 1));
   }
