@@ -228,8 +228,12 @@ SimClients::Pending SimClients::take(std::uint64_t id) {
   world_.last_group = group_.id;
   Pending pending = std::move(pending_.at(id));
   pending_.erase(id);
+  // A command without a session cannot be sent twice, so it waits where it is until it times out.
+  const bool is_bound = pending.operation.input.number && !group_.has_sessions;
+  const SimTime wait =
+      is_bound ? seconds(5) + 2 * world_.settings.node.election_timeout : seconds(0);
   if (world_.placement != nullptr)
-    world_.placement->check_delay(group_, pending.node, SimTime(pending.operation.call));
+    world_.placement->check_delay(group_, pending.node, SimTime(pending.operation.call), wait);
   plan_next(pending.client);
   return pending;
 }

@@ -261,14 +261,14 @@ void SimPlacement::watch_quorums() {
   }
 }
 
-void SimPlacement::check_delay(const SimGroup& group, NodeId host, SimTime began) {
+void SimPlacement::check_delay(const SimGroup& group, NodeId host, SimTime began, SimTime wait) {
   if (world_.returns != nullptr ||
       began < std::max(disturbed_at_, lacked_quorum_at_[group.id]) + kRest)
     return;
   const auto has_bad_disk = [](const SimReplica* each) { return !has_healthy_disk(each->host()); };
   world_.marks.hit_if(std::ranges::any_of(group.members(), has_bad_disk),
                       "placement: a call is answered in time beside a bad disk");
-  if (world_.now() <= began + 5 * world_.settings.node.election_timeout) return;
+  if (world_.now() <= began + wait + 5 * world_.settings.node.election_timeout) return;
   fail("delay: a call on host " + to_string(host) + " has taken " +
        std::to_string((world_.now() - began) / milliseconds(1)) +
        " ms, although its group has had a working quorum" + world_.describe());
