@@ -213,6 +213,11 @@ class ProgressWatch {
 
 bool has_healthy_disk(SimHost& host) {
   const SimHost::Faults& faults = host.faults;
+  // One write may need more than the room that has_outgrown_disk() leaves a small disk.
+  if (host.disk_share > 0 && host.is_up() &&
+      host.log().files().room() < 16 * SimFiles::kSegmentBytes &&
+      host.engine().hub().status().log_full)
+    return false;
   return faults.hung_disk + faults.slow_disk + faults.crawling_disk + faults.failed_restore == 0 &&
          !host.log().is_full() && !host.log().is_failing() && !host.log().is_damaged() &&
          !host.has_outgrown_disk();
