@@ -146,9 +146,11 @@ void Repairs::suspend_state_machine() {
 
 /// The only other copy may lag, and need this member's state to catch up. No comparison can have
 /// outvoted it since the members last changed, so its state need only fit this member's log. (R3)
+/// An unconfirmed copy has had such a state already, and the same one would fail again.
 void Repairs::begin_repair(Error cause) {
   const std::vector<NodeId> others = other_copies();
-  const Index least = others.size() == 1 && state_.membership()->is_voter(others.front())
+  const bool has_one_source = others.size() == 1 && state_.membership()->is_voter(others.front());
+  const Index least = has_one_source && parts_.publication.origin() == NodeId{0}
                           ? std::max(state_.members_since(), parts_.retention.offered().last.index)
                           : std::max(state_.dispatched().last.index, commit_at_start_);
   repair_ = std::make_unique<Repair>(
