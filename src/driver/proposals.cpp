@@ -175,7 +175,8 @@ void Proposals::submit(RawNode& node, const std::set<NodeId>& connected) {
       for (const Queued& queued : batch)
         bytes += size_of(queued.proposal);
       forwarded_bytes_ += bytes;
-      forwarded_.emplace(next_sequence_++, Forwarded{*leader, std::move(batch), bytes});
+      const std::uint64_t arrives_at = now_ + forwarded_bytes_ / kThinLinkBytesPerTick;
+      forwarded_.emplace(next_sequence_++, Forwarded{*leader, std::move(batch), bytes, arrives_at});
     }
   }
 }
@@ -268,13 +269,15 @@ void Proposals::tick(bool has_leader, Term term, Index committed) {
   erase_over(forwarded_, [&](auto& item) {
     // Those answered keep their place: the leader's answer counts from the first of the batch.
     // The batch may also be lost, so it gets only the time that a thin link needs for it.
-    constexpr std::size_t thin_link_bytes_per_tick = 16 << 10;
-    const std::uint64_t travel = item.second.bytes / thin_link_bytes_per_tick;
+    const std::uint64_t travel = item.second.bytes / kThinLinkBytesPerTick;
     bool is_over = true;
     for (Queued& queued : item.second.batch) {
       const Waiter& waiter = queued.waiter;
-      if (now_ >=
-          std::max(waiter.deadline, std::min(waiter.deadline + travel, waiter.patient_until)))
+      // A full queue of the transport drops the batch or its receipt, and keeps the connection.
+      const std::uint32_t receipt = queued.terms.receipt_ticks;
+      const bool is_lost = receipt > 0 && now_ > item.second.arrives_at + receipt;
+      if (is_lost || now_ >= std::max(waiter.deadline,
+                                      std::min(waiter.deadline + travel, waiter.patient_until)))
         answer(queued.waiter, Errc::commit_unknown);
       if (queued.waiter.handler) is_over = false;
     }

@@ -38,6 +38,9 @@ struct ProposalTerms {
   /// For a caller that would repeat the proposal after a timeout. For so long, the proposal does
   /// not time out while it is on its way, because a copy could only queue up behind it.
   std::uint32_t patience_ticks = 0;
+  /// For a caller that can repeat the proposal elsewhere. If this is not 0, the proposal ends with
+  /// `commit_unknown` when a leader has not acknowledged its receipt for so long.
+  std::uint32_t receipt_ticks = 0;
 };
 
 /// Each proposal is answered exactly once: with its result; as dropped, when it certainly never
@@ -134,7 +137,9 @@ class Proposals {
     NodeId leader;
     std::vector<Queued> batch;
     std::size_t bytes = 0;
+    std::uint64_t arrives_at = 0;  // on a thin link, behind the earlier batches
   };
+  static constexpr std::size_t kThinLinkBytesPerTick = 16 << 10;
   static constexpr std::size_t kMaxForwardedBytes = std::size_t{8} << 20;
   static constexpr std::uint64_t kLongestPause = 16;  // ticks
   struct Placed {

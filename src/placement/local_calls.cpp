@@ -188,13 +188,16 @@ void LocalCalls::propose(const Address& to,
                     applied.index,
                     leader_of(id)});
       });
+  const bool may_go_elsewhere = !is_plain && to.demand == Demand::prompt;
   auto start = [group,
                 call,
                 patience = group->ticks_in(terms.patience),
+                receipt = may_go_elsewhere ? group->ticks_in(site_.election_timeout()) : 0,
                 command = *command,
                 answer = std::move(answer)](const Result<std::uint32_t>& version) mutable {
     if (!version) return answer(version.error().code(), {});
-    group->propose_on({{}, *version, call, patience}, std::move(command), std::move(answer));
+    group->propose_on(
+        {{}, *version, call, patience, receipt}, std::move(command), std::move(answer));
   };
   if (!group->has_versions()) return start(0U);
   // CommandVersions::of is the application's code, which the protocol's thread does not run.

@@ -7,7 +7,6 @@
 #include "hub/notices.hpp"
 #include "testing/simulation/sim_host.hpp"
 #include "testing/simulation/sim_images.hpp"
-#include "testing/simulation/sim_placement.hpp"
 
 namespace raftkit::testing {
 
@@ -207,9 +206,6 @@ void SimTraffic::deliver_again(const SimNotice& sent) {
 }
 
 void SimTraffic::on_peer(PeerReport report) {
-  // A follower does not learn that a full queue has dropped its forwarded command.
-  if (report.state == PeerState::dropping && world_.placement != nullptr)
-    world_.placement->excuse_delays();
   world_.trace.note(
       "peer", host_.id(), report.peer.value, static_cast<std::uint64_t>(report.state));
   world_.marks.reported(report);

@@ -111,10 +111,12 @@ TEST_CASE("A patient proposal does not time out while it is on its way", "[drive
   group.elect(1);
   group.tick_all(2);
   std::optional<error_code> outcome;
+  driver::ProposalTerms terms{.patience_ticks = 4 * timeout};
   const auto propose = [&](std::uint64_t id, std::size_t bytes) {
-    group.node(id).propose(Bytes::copy_of(std::string(bytes, 'x')),
-                           [&](error_code code, const driver::Proposed&) { outcome = code; },
-                           {.patience_ticks = 4 * timeout});
+    group.node(id).propose(
+        Bytes::copy_of(std::string(bytes, 'x')),
+        [&](error_code code, const driver::Proposed&) { outcome = code; },
+        terms);
     group.settle();
   };
   const auto ticks_until_outcome = [&] {
@@ -140,6 +142,13 @@ TEST_CASE("A patient proposal does not time out while it is on its way", "[drive
     group.hold(2, DriverGroup::Port::network);
     propose(2, bytes);
     CHECK(ticks_until_outcome() == timeout + (bytes > 1 ? 64 : 0));
+  }
+  SECTION("it is forwarded and lost, and its caller can turn to another replica") {
+    const std::size_t bytes = GENERATE(1U, 1U << 19U);
+    group.hold(2, DriverGroup::Port::network);
+    terms.receipt_ticks = 10;
+    propose(2, bytes);
+    CHECK(ticks_until_outcome() == 11 + (bytes > 1 ? 32 : 0));
   }
   CHECK(outcome == make_error_code(Errc::commit_unknown));
 }
