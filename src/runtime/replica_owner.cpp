@@ -375,6 +375,7 @@ void ReplicaOwner::on_status(const NodeStatus& status) {
   // older images. It asks for proof, which groups of 0.3.0 cannot give.
   if (status.membership->contains(status.id) && status.membership->founding_digest != 0) {
     doubts_.at(status.group).since = 0;
+    doubts_.at(status.group).is_refused = true;
   } else {
     erase_removed({status.group, status.id}, {});
   }
@@ -468,6 +469,22 @@ void ReplicaOwner::tick() {
     }
     engine_.hub().inquire(doubt.inquiry);
   }
+  restart_refused();
+}
+
+/// After a recovery, no member can prove a removal from the old history. The placement sets such a
+/// replica aside, for which it must run.
+void ReplicaOwner::restart_refused() {
+  std::vector<ReplicaId> refused;
+  for (auto& [group, doubt] : doubts_) {
+    if (!doubt.is_refused || manager_.layer_ == nullptr ||
+        manager_.layer_->era_of(group) <= driver::era_of(doubt.inquiry.term))
+      continue;
+    doubt.is_refused = false;
+    refused.push_back({group, doubt.inquiry.from});
+  }
+  for (const ReplicaId& each : refused)
+    add(each.group, {.start = ReplicaOptions(), .only_if_stored = each.member});
 }
 
 }  // namespace raftkit::runtime

@@ -77,6 +77,7 @@ class ReplicaOwner {
   struct Doubt {
     hub::Notice inquiry;
     std::uint64_t since = 0;  // the tick of the last inquiry, or at which the doubt began
+    bool is_refused = false;  // It has stopped, because its members take it for removed.
   };
   /// The restarts of a replica that has failed. The times are in ticks.
   struct Restarts {
@@ -107,6 +108,7 @@ class ReplicaOwner {
   void destroy(GroupId group, const std::function<void()>& then);
   void release_stopped();
   void restart_failed();
+  void restart_refused();
   void in_background(std::function<void()> work, std::function<void()> then);
   void doubt(const ReplicaId& replica, const driver::StoredMember& known);
   void doubt(const NodeStatus& status);

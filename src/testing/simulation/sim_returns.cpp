@@ -6,6 +6,7 @@
 
 #include "core/quorum.hpp"
 #include "driver/peers/era.hpp"
+#include "testing/simulation/sim_disks.hpp"
 
 namespace raftkit::testing {
 
@@ -372,13 +373,10 @@ bool SimReturns::is_whole(GroupId group) const {
   const SimReplica* leader = leader_of(group);
   if (leader == nullptr) return false;
   const Membership& members = *leader->driver().membership();
-  const bool is_late = world_.now() > seconds(240);
   std::size_t copies = 0;
   for (SimHost* host : hosts_) {
     if (!host->log().member_of(group)) continue;
     const SimReplica* own = host->find(group);
-    // It stopped as removed before the recovery, so nobody can confirm that, and it stays.
-    if (own == nullptr && hub::member_on(members, host->id()) == nullptr && is_late) continue;
     if (own == nullptr || !members.is_voter(own->id()) || own->driver().probation().verdict() ||
         own->driver().soft_state().leader != leader->id())
       return false;
