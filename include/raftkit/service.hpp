@@ -76,7 +76,8 @@ class Replica {
 
   /// Gives the hosts of the group's replicas as a Result<std::vector<Member>>, with the attributes
   /// that they publish. The leader comes first if there is one, and unreachable hosts come last.
-  /// The list of the hosts may be an election timeout old. It needs PlacementOptions.
+  /// The list of the hosts may be an election timeout old. A host that has just started first waits
+  /// up to two election timeouts for that list. It needs PlacementOptions.
   template <class Done = detail::Wait>
   [[nodiscard]] auto locate(Done done = {}) const {
     return call(std::move(done), &Replica::start_locate);

@@ -50,7 +50,7 @@ class Memtables final : private OpenDatabase::Observer {
 
   /// Returns whether RocksDB has an error that a new database on the same files may not have.
   [[nodiscard]] bool needs_reopening();
-  /// Checks that the disk has room for what is not durable. Errors: out_of_space.
+  /// Checks that the disk has space for what is not durable. Errors: out_of_space.
   [[nodiscard]] Result<void> check_room_to_flush();
   /// Repeats the writes that `successor` lacks. The database must be abandoned and settled.
   [[nodiscard]] Result<void> repeat_writes(const OpenDatabase& successor, Index its_applied);

@@ -121,8 +121,8 @@ struct RocksDbStateMachine::Impl {
     return done ? (*staged)->flush() : done;
   }
 
-  /// Replaces a database that has had a background error, if there is room. Readers may still hold
-  /// the old one, so the new one gets a directory of its own, as after a restore.
+  /// Replaces a database that has had a background error, if the disk has space. Readers may still
+  /// hold the old one, so the new one gets a directory of its own, as after a restore.
   Result<void> maybe_reopen() {
     constexpr std::chrono::seconds between_attempts{1};
     if (!applied || !memtables->needs_reopening()) return {};
@@ -152,7 +152,7 @@ struct RocksDbStateMachine::Impl {
     settings->postpones_compactions = true;
   }
 
-  /// A database that waits for room may still take what fits into memory.
+  /// A database that waits for disk space may still take what fits into memory.
   Result<void> check_takes_writes() {
     const auto whole = maybe_reopen();
     return whole || whole.error() == Errc::out_of_space ? memtables->check_takes_writes() : whole;
@@ -285,7 +285,7 @@ void RocksDbStateMachine::async_sync(std::function<void(Result<Index>)> done) {
   auto* const direct = done.target<base::SyncCallback>();
   if (direct != nullptr) direct->survives_full_disk = true;
   if (!impl_->applied) return done(impl_->applied);
-  // Without room the sync still succeeds if nothing is unflushed.
+  // On a full disk the sync still succeeds if nothing is unflushed.
   if (auto whole = impl_->maybe_reopen();
       !whole && (!impl_->applied || whole.error() != Errc::out_of_space))
     return done(std::move(whole).error());

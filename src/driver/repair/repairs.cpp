@@ -146,7 +146,7 @@ void Repairs::suspend_state_machine() {
 
 /// The only other copy may lag, and need this member's state to catch up. No comparison can have
 /// outvoted it since the members last changed, so its state need only fit this member's log. (R3)
-/// An unconfirmed copy has had such a state already, and the same one would fail again.
+/// An unconfirmed copy has had such a state already, and must not fetch the same one for ever.
 void Repairs::begin_repair(Error cause) {
   const std::vector<NodeId> others = other_copies();
   const bool has_one_source = others.size() == 1 && state_.membership()->is_voter(others.front());

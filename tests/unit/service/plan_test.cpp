@@ -330,7 +330,7 @@ TEST_CASE("The placement moves only what fits, and relieves a host above its lim
   }
 }
 
-TEST_CASE("An empty host without room does not keep another from its share", "[placement]") {
+TEST_CASE("An empty host with a full disk does not keep another from its share", "[placement]") {
   const std::uint64_t small = GENERATE(4U, 5U);
   Situation situation{.hosts = 5,
                       .voters = {{1, 2, 3}, {2, 1, 3}},
