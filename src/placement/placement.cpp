@@ -120,7 +120,9 @@ void Placement::maybe_found_list() {
       site_.catalog().has_erased(kHostListGroup))
     return;
   if (is_list_elsewhere()) return site_.never_found(kHostListGroup);
-  if (site_.now() < 5 * site_.timeout_ticks() || std::exchange(has_listened_, true)) return;
+  // An attempt can fail, as on a full disk, and the host restarts only replicas that it stores.
+  if (site_.now() < founded_at_ + 5 * site_.timeout_ticks()) return;
+  founded_at_ = site_.now();
   start_list();
 }
 

@@ -80,7 +80,7 @@ class Placement final : public runtime::HostLayer {
   std::uint64_t stop_deadline_ = 0;
   std::size_t searches_ = 0;
   bool is_enlisting_ = false;
-  bool has_listened_ = false;
+  std::uint64_t founded_at_ = 0;  // the tick of the last attempt to found the list
   Site::Standing logged_standing_ = Site::Standing::member;
   std::atomic<bool> has_older_hosts_ = false;  // as of the last poll; any thread reads it
 
