@@ -215,7 +215,15 @@ void SimReturns::remove_group() {
 
 // --- what the operator does
 
+/// The hosts that know of a removal may go down before the removed replica is erased.
 void SimReturns::switch_off(SimHost& host) {
+  for (SimHost* each : hosts_) {
+    for (const auto& [group, known] : known_) {
+      const auto member = each->log().member_of(group);
+      if (member && is_removed(*each, {group, *member}))
+        erasable_.emplace(each, ReplicaId{group, *member});
+    }
+  }
   ++host.faults.down;
   host.crash(SimNetwork::Farewell::close);
 }
@@ -264,13 +272,11 @@ void SimReturns::replace_stranger(SimHost& host) {
 
 void SimReturns::on_set_aside(const SimHost& host, const ReplicaId& replica) {
   world_.marks.hit("returns: a replica is set aside");
-  set_aside_.emplace(&host, replica);
+  erasable_.emplace(&host, replica);
 }
 
-void SimReturns::check_erasure(SimHost& host, const ReplicaId& replica) const {
-  const GroupId group = replica.group;
-  if (set_aside_.contains({&host, replica}) || !known_.contains(group)) return;
-  const LoadedLog& stored = host.log().written_log(group);
+bool SimReturns::is_removed(SimHost& host, const ReplicaId& replica) const {
+  const LoadedLog& stored = host.log().written_log(replica.group);
   const std::uint64_t era = driver::era_of(stored.hard_state.term);
   const auto has_removed = [&](const SimHost* each) {
     const SimReplica* other = each->find(replica.group);
@@ -278,7 +284,13 @@ void SimReturns::check_erasure(SimHost& host, const ReplicaId& replica) const {
            (driver::era_of(other->driver().term()) == era || stored.last == Index{0}) &&
            !other->driver().membership()->contains(replica.member);
   };
-  require(std::ranges::any_of(hosts_, has_removed),
+  return std::ranges::any_of(hosts_, has_removed);
+}
+
+void SimReturns::check_erasure(SimHost& host, const ReplicaId& replica) const {
+  const GroupId group = replica.group;
+  if (erasable_.contains({&host, replica}) || !known_.contains(group)) return;
+  require(is_removed(host, replica),
           "returns: host ",
           host.id(),
           " erases member ",

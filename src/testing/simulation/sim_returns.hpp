@@ -45,7 +45,7 @@ class SimReturns {
   void recover(const std::vector<SimHost*>& survivors, GroupId group);
 
   // what the operator does
-  static void switch_off(SimHost& host);
+  void switch_off(SimHost& host);
   static void switch_on(SimHost& host) { --host.faults.down; }
   void wipe(SimHost& host);
   void change(const placement::ListChange& change);
@@ -61,17 +61,18 @@ class SimReturns {
   void require_service();
   void settle();
   [[nodiscard]] bool is_whole(GroupId group) const;
+  [[nodiscard]] bool is_removed(SimHost& host, const ReplicaId& replica) const;
   [[nodiscard]] bool is_trusted(const SimHost& host) const;
   /// Returns the replica that leads in the highest term on a host of the cluster, or null.
   [[nodiscard]] const SimReplica* leader_of(GroupId group) const;
 
   SimWorld& world_;
   SimImages& images_;
-  std::vector<SimHost*> hosts_;                      // those that are not lost
-  std::map<GroupId, std::shared_ptr<Known>> known_;  // of the groups that the cluster has
-  std::set<const SimHost*> strangers_;               // They belong to another cluster.
-  std::map<const SimHost*, SimTime> informed_at_;    // of those that were left behind
-  std::set<std::pair<const SimHost*, ReplicaId>> set_aside_;
+  std::vector<SimHost*> hosts_;                              // those that are not lost
+  std::map<GroupId, std::shared_ptr<Known>> known_;          // of the groups that the cluster has
+  std::set<const SimHost*> strangers_;                       // They belong to another cluster.
+  std::map<const SimHost*, SimTime> informed_at_;            // of those that were left behind
+  std::set<std::pair<const SimHost*, ReplicaId>> erasable_;  // set aside, or seen as removed
 };
 
 }  // namespace raftkit::testing
