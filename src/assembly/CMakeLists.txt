@@ -4,8 +4,8 @@ if(raftkit_has_leveldb)
 endif()
 # This target also has the layers that only it uses, and the one above it.
 set(placement cluster_backup)
-set(control cluster_view control explain listener local_socket local_socket_posix operation operation_group operation_host
-            operation_member operations own_metrics protocol show status_page status_port table target)
+set(control control explain listener local_socket local_socket_posix operation operation_group operation_host
+            operation_member operations own_metrics protocol show status_page status_port table target tool_disk vitals)
 set(service replica running_service service service_calls service_cluster)
 foreach(layer IN ITEMS placement control service)
   list(TRANSFORM ${layer} REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/${layer}/\\0.cpp")

@@ -26,22 +26,21 @@ Result<void> refuse_options_of_one_group(const HostLaunchOptions& options) {
   };
   if (member.force_new_cluster) {
     return refused("--force-new-cluster",
-                   "remove it, and start each group that has lost its quorum with "
-                   "GroupOptions::force_new_group");
+                   "remove it, start the host, and run `raftkit-ctl recover` on it");
   }
   if (!member.initial_backup.empty() && !options.placement) {
     return refused("--initial-backup " + member.initial_backup,
-                   "remove it, and restore each group with GroupOptions::seed");
+                   "remove it, start the host, and restore each group with `raftkit-ctl restore`");
   }
   if (!member.backup_file.empty()) {
     return refused("--backup-file " + member.backup_file,
-                   "remove it, and back up each group with async_backup()");
+                   "remove it, and take backups with `raftkit-ctl backup`");
   }
   if (member.witness || !member.initial_witnesses.empty()) {
     return refused(member.witness ? "--witness"
                                   : "--initial-witnesses " + config::join(member.initial_witnesses),
-                   "each group has its own witnesses, so remove it, and set Member::is_witness in "
-                   "the GroupOptions of a group");
+                   "each group has its own witnesses, so remove it, and add them with `raftkit-ctl "
+                   "add-witness`");
   }
   if (member.log_storage != config::LogStorageKind::wal)
     return refused("--log-storage leveldb", "its groups share a log, so use --log-storage wal");
@@ -161,6 +160,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
               host_options_.balance_leaders && !host_options_.rank,
               assembly::setting_aside(disk_, options_.member)};
     setup_.measure = assembly::measuring(disk_, options_.member);
+    assembly::add_held_level(disk_, options_.member, setup_);
     if (auto added = assembly::add_cluster_backup(disk_, options_.member, setup_); !added)
       return added;
     if (setup_.balances_leaders) host_options_.balance_leaders = false;

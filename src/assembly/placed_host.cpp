@@ -1,6 +1,7 @@
 #include "assembly/placed_host.hpp"
 
 #include <filesystem>
+#include <sstream>
 
 #include "raftkit/storage.hpp"
 
@@ -199,6 +200,23 @@ Result<void> remember_contacts(storage::Disk& disk,
   const auto contact = base::decode_record<Member>(Bytes::copy_of(saved ? *saved : ""));
   if (contacts.empty() && saved && contact) contacts.push_back({contact->id, contact->peer_urls});
   return {};
+}
+
+void add_held_level(storage::Disk& disk,
+                    const config::MemberOptions& member,
+                    placement::Setup& setup) {
+  const std::string path = member.data_dir + "/member/held-level";
+  setup.store_held_level = [&disk, path](std::optional<std::uint32_t> level) {
+    return base::no_throw(Errc::io_error, [&]() -> Result<void> {
+      if (!level) return disk.exists(path) ? disk.remove_file(path) : Result<void>();
+      const std::string text = std::to_string(*level) + "\n";
+      return storage::write_file_atomically(disk, path, std::as_bytes(std::span(text)));
+    });
+  };
+  if (!disk.exists(path)) return;
+  const auto text = storage::read_file(disk, path, 64);
+  // If the file is damaged, the lowest hold is the safe one until the list has come.
+  std::istringstream(text ? *text : "") >> setup.held_level.emplace(0);
 }
 
 std::string token_suffix(storage::Disk& disk, const config::MemberOptions& member) {

@@ -37,4 +37,9 @@ namespace raftkit::assembly {
 [[nodiscard]] placement::MeasureDisk measuring(storage::Disk& disk,
                                                const config::MemberOptions& member);
 
+/// Lets `setup` read and write the host's copy of the level that its cluster holds.
+void add_held_level(storage::Disk& disk,
+                    const config::MemberOptions& member,
+                    placement::Setup& setup);
+
 }  // namespace raftkit::assembly

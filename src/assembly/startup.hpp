@@ -51,6 +51,7 @@ class Startup {
     if (done) done = control_->listen(options_.member, options_.log_sink, options_.metrics);
     if (done && opens_peer_port_) done = check_peer_port();
     if (done) done = take_directory();
+    vitals_ = std::make_shared<control::Vitals>(options_.member, options_.program_version);
     return done ? prepare_peer_tls() : done;
   }
 
@@ -116,6 +117,7 @@ class Startup {
     tcp.max_message_bytes = std::max(tcp.max_message_bytes, largest + message_overhead);
     tcp.listen_urls = config::texts(member.listen_peer_urls);
     tcp.tls = tls_;
+    if (!tls_.cert_file.empty()) tcp.tls.expiry_sink = vitals_->certificates();
     tcp.tunnel = options_.tunnel;
     tcp.checks_certificate_hosts = !member.skip_peer_san_verification;
     tcp.dial_timeout = std::chrono::seconds(1) + std::chrono::milliseconds(member.election_timeout);
@@ -126,13 +128,13 @@ class Startup {
     tcp.announces_move = announces_move_;
     if (!options_.version_json.empty()) tcp.version_json = options_.version_json;
     if (auto valid = tcp.validate(); !valid) return std::move(valid).error();
-    return TransportFactory([tcp, sink = options_.log_sink](boost::asio::any_io_executor strand) {
+    return TransportFactory([tcp, sink = events_](boost::asio::any_io_executor strand) {
       return make_tcp_transport(std::move(strand), tcp, sink);
     });
   }
 
   [[nodiscard]] control::Target target_of(runtime::Engine& engine, const Member& self) const {
-    return {&engine, self, options_.member.data_dir, options_.control, events_};
+    return {&engine, self, options_.member.data_dir, options_.control, events_, vitals_};
   }
 
   [[nodiscard]] PeerAccess peers() const { return {tls_, options_.tunnel}; }
@@ -151,6 +153,7 @@ class Startup {
   TlsOptions tls_;  // of the peer port
   std::optional<Identity> identity_;
   std::shared_ptr<control::RecentEvents> events_;  // the engine's log sink
+  std::shared_ptr<control::Vitals> vitals_;
   std::shared_ptr<control::Control> control_ = std::make_shared<control::Control>();
   bool is_new_ = false;  // the identity comes from the options, not from stored or seeded data
   bool announces_move_ = false;

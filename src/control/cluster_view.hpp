@@ -26,19 +26,23 @@ struct HostView {
   std::uint64_t leaders = 0;
   std::uint64_t log_bytes = 0;
   std::vector<LoggedEvent> events = {};
+  HostDetails details = {};
+  bool is_reached = false;                         ///< by any host that has reported
+  std::map<NodeId, LinkReport> broken_links = {};  ///< that lead to it, by their source
+
+  /// Returns a link that fails in its handshake, or null.
+  [[nodiscard]] const LinkReport* refusal() const;
 };
 
 struct GroupView {
   std::map<NodeId, ReplicaReport> replicas;  ///< by host
-  ReplicaReport newest;                      ///< the leader's report, if there is one
-  NodeId leader;                             ///< its host
-  std::string problem;                       ///< the first one, without the remedy
+  /// The leader's report, if there is one. Without any report it has the voters of the list.
+  ReplicaReport newest;
+  NodeId leader;  ///< its host
+  Index goal;     ///< A replica lags if it has not applied this entry.
 
   [[nodiscard]] const ReplicaReport* report_of(const MemberReport& member) const;
-  /// Returns the number of committed entries that the member has not applied.
-  [[nodiscard]] std::uint64_t lag_of(const MemberReport& member) const;
-  /// Returns whether a majority of the voters runs and has reported.
-  [[nodiscard]] bool has_quorum() const;
+  [[nodiscard]] bool has_leaders_report() const { return newest.leader == newest.id; }
   /// Returns whether that host's replica leads beside the leader, with other members.
   [[nodiscard]] bool is_rival(NodeId host) const;
 };
@@ -50,30 +54,40 @@ struct ClusterView {
   NodeId self;
   bool has_hosts = false;
   std::optional<ClusterStatus> placement = {};
+  placement::HostListPtr list = {};  ///< with `placement`, like the options
+  PlacementOptions options = {};
+  std::string title = {};  ///< the program's name
+  ClusterId cluster = {};
   std::map<NodeId, HostView> hosts = {};
   std::map<GroupId, GroupView> groups = {};
-  std::vector<std::string> problems = {};  ///< whole sentences, the worst first
-  std::vector<std::string> waiting = {};
-  std::vector<ClusterStatus::Move> moves = {};
+  std::vector<Problem> problems = {};
 
-  /// Fills all fields after `placement`.
-  void take(Reports&& reports);
+  /// Sets `placement`, `list` and `options`.
+  void take(const placement::Placement& layer);
+  /// Fills the last three fields. Under load every follower trails by some entries, so it lags only
+  /// if it lacks what was committed at the `earlier` look.
+  void take(Reports&& reports, const ClusterView* earlier = nullptr);
+  [[nodiscard]] bool has(Code code) const;
+  /// Returns whether the member can vote. If its host has not reported, the others are believed.
+  [[nodiscard]] bool runs(const GroupView& group, const MemberReport& member) const;
+  /// Returns whether it also has no fault, and has caught up.
+  [[nodiscard]] bool works(const GroupView& group, const MemberReport& member) const;
+  [[nodiscard]] bool has_quorum(const GroupView& group) const;
+  /// Returns 0 if only the operator knows.
+  [[nodiscard]] std::uint32_t wanted_voters(GroupId group) const;
+  /// Returns the host's name if a shell and find_host() would both take it, and otherwise its ID.
+  [[nodiscard]] std::string word_for(NodeId host) const;
   [[nodiscard]] std::string name_of(NodeId host) const;
   /// `word` is a name, a peer URL, an ID, or ID=URL for a host that is not known yet. Errors:
   /// peer_not_found.
   [[nodiscard]] Result<Member> find_host(const std::string& word) const;
   /// `word` is a member's ID, or names its host. Errors: peer_not_found.
   [[nodiscard]] Result<MemberReport> find_member(GroupId group, const std::string& word) const;
-  /// Checks that the group needs a recovery, and that this host is its best survivor. Errors:
-  /// invalid_argument.
-  [[nodiscard]] Result<void> check_survivor(GroupId group) const;
-  /// Fails unless the host has reported, or is known to be unreachable.
-  [[nodiscard]] Result<void> check_answer(NodeId host) const;
 };
 
 /// Returns the ID as --group takes it.
 [[nodiscard]] std::string word_for(GroupId group);
 /// Names the first group, and counts the others.
-[[nodiscard]] std::string describe(const std::vector<GroupId>& groups);
+[[nodiscard]] std::string describe(std::vector<GroupId> groups);
 
 }  // namespace raftkit::control

@@ -34,17 +34,30 @@ void Control::start(const Target& target) {
                        "raftkit-ctl cannot reach this member, which runs on without it",
                        {{"error", done.error().message()}});
   };
+  target.vitals->measure();
   operations_ = std::make_shared<Operations>(target);
   operations_->serve_peers();
   if (port_) port_->attach(target);
   if (target.options.is_enabled) attempt([&] { return open_socket(target.data_directory); });
-  if (!socket_ && !port_) return;
+  keep_up(target);
   attempt([this] {
     thread_ = std::thread([this] { io_.run(); });
     base::set_thread_name(thread_, "raft-control");
     return Result<void>();
   });
   if (!thread_.joinable()) socket_.reset();
+}
+
+/// Another process may have held the socket's name at the start.
+void Control::keep_up(const Target& target) {
+  timer_.expires_after(std::chrono::seconds(2));
+  timer_.async_wait([this, target](error_code cancelled) {
+    if (cancelled) return;
+    target.vitals->measure();
+    if (target.options.is_enabled && !socket_)
+      (void)base::no_throw(Errc::io_error, [&] { return open_socket(target.data_directory); });
+    keep_up(target);
+  });
 }
 
 Result<void> Control::open_socket(const std::string& data_directory) {

@@ -33,8 +33,10 @@ class Control {
 
  private:
   [[nodiscard]] Result<void> open_socket(const std::string& data_directory);
+  void keep_up(const Target& target);
 
   boost::asio::io_context io_;
+  boost::asio::steady_timer timer_{io_};
   std::shared_ptr<Operations> operations_;
   std::optional<StatusPort> port_;
   std::optional<Listener> socket_;

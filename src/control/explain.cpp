@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "control/problems.hpp"
+
 namespace raftkit::control {
 
 namespace {
@@ -19,10 +21,9 @@ std::string members_in(const Membership& membership) {
 
 std::string obstacle_in(const NodeStatus& status) {
   if (status.failure) return "the replica has failed: " + status.failure->message();
-  if (status.log_full) return "this member's disk is full, so free some disk space";
-  if (status.health == ReplicaHealth::suspended) return "this replica waits for a call of repair()";
-  if (status.health == ReplicaHealth::repairing) return "this replica is being repaired";
-  if (status.stalled) return "this member's disk or state machine is stalled";
+  if (const Code fault = fault_of(status); fault != Code::none)
+    return "on this member, " + std::string(kind_of(fault).text) +
+           "; `raftkit-ctl status` has the remedy";
   if (!status.leader)
     return "a leader needs a majority of the voters among " + members_in(*status.membership);
   for (const FollowerProgress& each : status.followers) {

@@ -23,13 +23,12 @@ void Connection::limit_time() {
 }
 
 void Connection::read() {
-  stream_.async_read_some(boost::asio::buffer(buffer_),
-                          [self = shared_from_this()](error_code failed, std::size_t count) {
-                            if (failed) return self->close();
-                            if (self->is_finished_ || self->has_work() ||
-                                self->reader_(*self, {self->buffer_.data(), count}))
-                              self->read();
-                          });
+  stream_.async_read_some(
+      boost::asio::buffer(buffer_),
+      [self = shared_from_this()](error_code failed, std::size_t count) {
+        if (failed) return self->close();
+        if (self->is_finished_ || self->reader_(*self, {self->buffer_.data(), count})) self->read();
+      });
 }
 
 void Connection::await(std::stop_source work) {
@@ -37,18 +36,21 @@ void Connection::await(std::stop_source work) {
   timer_.cancel();
 }
 
-void Connection::offer(std::string bytes) {
-  if (is_finished_ || !unsent_.empty()) return;
+void Connection::send(std::string bytes) {
+  if (is_finished_) return;
   unsent_.push_back(std::move(bytes));
-  write();
+  if (unsent_.size() == 1) write();
+}
+
+void Connection::offer(std::string bytes) {
+  if (unsent_.empty()) send(std::move(bytes));
 }
 
 void Connection::finish(std::string bytes) {
+  send(std::move(bytes));
   if (std::exchange(is_finished_, true)) return;
   work_ = std::stop_source(std::nostopstate);
   limit_time();
-  unsent_.push_back(std::move(bytes));
-  if (unsent_.size() == 1) write();
 }
 
 void Connection::write() {

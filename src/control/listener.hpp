@@ -22,6 +22,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void start(Reader reader);
   /// Lifts the time limit until finish(). `work` is stopped when the connection closes.
   void await(std::stop_source work);
+  void send(std::string bytes);
   /// Drops `bytes` while the client has not read the earlier ones.
   void offer(std::string bytes);
   /// Sends `bytes`, and closes the connection.
@@ -38,7 +39,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Stream stream_;
   boost::asio::steady_timer timer_{stream_.get_executor()};
   Reader reader_;
-  std::array<char, 4'096> buffer_ = {};
+  std::array<char, 16'384> buffer_ = {};
   std::deque<std::string> unsent_;
   bool is_finished_ = false;
   std::stop_source work_{std::nostopstate};

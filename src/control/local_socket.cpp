@@ -68,6 +68,8 @@ Result<int> connect_locally(const std::string& data_directory) {
   const auto address = address_of(data_directory);
   if (!address) return address.error();
   const int descriptor = open_local();
+  const timeval patience{5, 0};  // for a listener that accepts nothing, or reads nothing
+  (void)::setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
   if (!address->use(::connect, descriptor)) {
     const std::string cause = std::generic_category().message(errno);
     return give_up(descriptor,

@@ -27,5 +27,7 @@ struct OtherSide {
 [[nodiscard]] std::string socket_name(const std::string& directory, const struct stat& lock);
 [[nodiscard]] int open_local();
 [[nodiscard]] OtherSide other_side(int descriptor);
+/// Returns the name of the running program, or an empty text.
+[[nodiscard]] std::string program_name();
 
 }  // namespace raftkit::control

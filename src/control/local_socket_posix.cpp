@@ -1,5 +1,7 @@
 // On Linux the socket is abstract, because a socket file would make many ways to copy the directory
 // fail. Such a socket has no permissions, so each side checks the other's user.
+#include <cerrno>
+#include <csignal>
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -23,8 +25,19 @@ OtherSide other_side(int descriptor) {
   ucred other{0, static_cast<uid_t>(-1), 0};
   socklen_t size = sizeof other;
   (void)::getsockopt(descriptor, SOL_SOCKET, SO_PEERCRED, &other, &size);
-  return {other.uid,
-          "user " + std::to_string(other.uid) + ", process " + std::to_string(other.pid)};
+  const std::string text =
+      "user " + std::to_string(other.uid) + ", process " + std::to_string(other.pid);
+  // In a user namespace, all users from outside have this ID. The kernel still tells them apart
+  // when it checks the permission for a signal.
+  constexpr uid_t unmapped = 65'534;
+  if (other.uid != unmapped || ::geteuid() != unmapped ||
+      (other.pid > 0 && ::kill(other.pid, 0) == 0))
+    return {other.uid, text};
+  return {static_cast<uid_t>(-1), text + ", from outside its user or process namespace"};
+}
+
+std::string program_name() {
+  return program_invocation_short_name;
 }
 
 #else
@@ -42,6 +55,10 @@ int open_local() {
 /// The permissions of the socket file have kept other users out.
 OtherSide other_side(int /*descriptor*/) {
   return {::geteuid(), "a local process"};
+}
+
+std::string program_name() {
+  return {};
 }
 
 #endif

@@ -10,16 +10,21 @@ namespace raftkit::control {
 
 namespace {
 
+/// Returns nothing if the cluster has only warnings, and nothing is under way.
 std::string reason_to_wait(const ClusterView& view) {
-  if (!view.problems.empty()) return view.problems.front();
-  if (!view.moves.empty()) return "moves under way: " + std::to_string(view.moves.size());
+  for (const Problem& each : view.problems) {
+    const bool ends_by_itself = view.placement && each.code == Code::replica_outside;
+    if (each.severity() != Severity::warning || ends_by_itself) return each.sentences();
+  }
   for (const auto& [id, group] : view.groups) {
     for (const MemberReport& member : group.newest.members) {
-      const ReplicaReport* own = group.report_of(member);
-      if (own != nullptr && !own->is_ready) return view.name_of(member.host) + " is catching up";
+      if (group.report_of(member) != nullptr && !view.works(group, member))
+        return view.name_of(member.host) + " is catching up";
     }
   }
-  return view.waiting.empty() ? "" : view.waiting.front();
+  const ClusterStatus placed = view.placement.value_or(ClusterStatus());
+  if (!placed.moves.empty()) return "moves under way: " + std::to_string(placed.moves.size());
+  return placed.waiting.empty() || placed.is_paused ? "" : placed.waiting.front();
 }
 
 }  // namespace
@@ -32,6 +37,8 @@ Reply Operation::run() {
         "the member or the tool has stopped before the outcome was known: check the status";
   if (is_logged_ && reply.kind == Reply::Kind::failed)
     log(LogLevel::warn, "control_failed", reply.text);
+  if (is_logged_ && reply.kind == Reply::Kind::done)
+    log(LogLevel::info, "control_command", "the command has succeeded");
   if (reply.kind == Reply::Kind::question)
     log(LogLevel::info,
         "control_command",
@@ -45,6 +52,7 @@ Operation::Function Operation::function_of(const Verb& verb) {
   static constexpr auto functions = std::to_array<Row>({
       {"status", &Operation::show_status},
       {"wait", &Operation::wait},
+      {"may-stop", &Operation::may_stop},
       {"groups", &Operation::list_groups},
       {"members", &Operation::list_members},
       {"events", &Operation::list_events},
@@ -61,7 +69,7 @@ Operation::Function Operation::function_of(const Verb& verb) {
       {"repair", &Operation::repair},
       {"recover", &Operation::recover},
       {"hold-level", &Operation::hold_level},
-      {"release-level", &Operation::hold_level},
+      {"release-level", &Operation::release_level},
       {"restart", &Operation::restart},
       {"erase", &Operation::erase},
       {"restore", &Operation::restore},
@@ -93,7 +101,7 @@ Operation::Outcome Operation::dispatch() {
 }
 
 Result<void> Operation::admit(const Verb& verb) const {
-  if (!progress_ && verb.scope != Verb::Scope::group)
+  if (!tool_.progress && verb.scope != Verb::Scope::group)
     return Error(Errc::not_supported, "only the member's own socket takes " + word(0));
   if (target_.host == nullptr && group() != GroupId{0})
     return Error(Errc::invalid_argument, "this member has only one group, so leave --group out");
@@ -116,11 +124,36 @@ Operation::Outcome Operation::show_status() {
 
 Operation::Outcome Operation::wait() {
   for (std::string reason; !(reason = reason_to_wait(view_)).empty();) {
-    progress_(reason);
+    tool_.progress(reason);
     if (!detail::sleep_unless(stop_, std::chrono::milliseconds(500))) return Errc::stopped;
     if (auto seen = look(); !seen) return std::move(seen).error();
   }
-  return show_status();
+  return Reply{Reply::Kind::done, show_status()->text};
+}
+
+Operation::Outcome Operation::may_stop() {
+  const auto named = hosts_from(1);
+  if (!named) return named.error();
+  std::set<NodeId> hosts;
+  for (const Member& each : named->empty() ? std::vector{target_.self} : *named)
+    hosts.insert(each.id);
+  for (const auto& [id, group] : view_.groups) {
+    const auto verdict = weigh(view_, id, Step::stop, hosts);
+    if (verdict) continue;
+    const std::string cause = view_.problems.empty() ? "" : " " + view_.problems.front().text;
+    return Reply{Reply::Kind::unwell,
+                 done({}, "No: " + verdict.error().message() + cause, R"(,"ok":false)")->text};
+  }
+  return done({}, "Yes: every group keeps a quorum that has caught up.", R"(,"ok":true)");
+}
+
+Operation::Outcome Operation::list_groups() {
+  if (auto known = request_.group ? check_group() : Result<void>(); !known)
+    return std::move(known).error();
+  std::erase_if(view_.groups, [this](const auto& each) {
+    return request_.group.value_or(each.first) != each.first;
+  });
+  return listing(groups_table(view_));
 }
 
 Operation::Outcome Operation::list_members() {
@@ -146,12 +179,16 @@ Result<void> Operation::find_replica() {
 
 Operation::Outcome Operation::done(const Result<void>& outcome,
                                    const std::string& message,
-                                   NodeId id) const {
+                                   const std::string& fields) const {
   if (!outcome) return outcome.error();
   if (!request_.is_json) return Reply{Reply::Kind::done, text_of(message) + "\n"};
-  return Reply{Reply::Kind::done,
-               R"({"message":)" + json_of(message) +
-                   (id == NodeId{0} ? "" : R"(,"id":)" + json_of(to_string(id))) + "}\n"};
+  return Reply{Reply::Kind::done, R"({"message":)" + json_of(message) + fields + "}\n"};
+}
+
+std::optional<Reply> Operation::ask(const std::string& question) const {
+  const std::string text = text_of(question);
+  if (request_.is_confirmed && (request_.shown.empty() || request_.shown == text)) return {};
+  return Reply{Reply::Kind::question, text};
 }
 
 void Operation::log(LogLevel level, std::string_view event, const std::string& text) const {

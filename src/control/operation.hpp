@@ -9,22 +9,27 @@
 #include "control/explain.hpp"
 #include "control/protocol.hpp"
 #include "control/show.hpp"
+#include "control/stakes.hpp"
 #include "control/target.hpp"
+#include "control/tool_disk.hpp"
 
 namespace raftkit::control {
 
 /// Owner: its thread.
 class Operation {
  public:
-  /// Any thread may call it, also after run() has returned. It is empty for a request of another
-  /// member.
-  using Progress = std::function<void(const std::string&)>;
+  /// Any thread may use it, also after run() has returned. It is empty for another member's
+  /// request.
+  struct Tool {
+    std::function<void(const std::string&)> progress;
+    std::shared_ptr<ToolDisk> files;  ///< null if the member opens the files itself
+  };
 
-  Operation(const Target& target, Request request, std::stop_token stop, Progress progress)
+  Operation(const Target& target, Request request, std::stop_token stop, Tool tool)
       : target_(target),
         request_(std::move(request)),
         stop_(std::move(stop)),
-        progress_(std::move(progress)) {}
+        tool_(std::move(tool)) {}
 
   [[nodiscard]] Reply run();
 
@@ -40,7 +45,8 @@ class Operation {
   [[nodiscard]] Result<void> look();
   [[nodiscard]] Outcome show_status();
   [[nodiscard]] Outcome wait();
-  [[nodiscard]] Outcome list_groups() { return listing(groups_table(view_)); }
+  [[nodiscard]] Outcome may_stop();
+  [[nodiscard]] Outcome list_groups();
   [[nodiscard]] Outcome list_events() { return listing(events_table(view_)); }
   [[nodiscard]] Outcome list_members();
   [[nodiscard]] Reply listing(const Table& table, Reply::Kind kind = Reply::Kind::done) const {
@@ -50,16 +56,22 @@ class Operation {
   [[nodiscard]] bool is_removed() const;
   /// Sets node_.
   [[nodiscard]] Result<void> find_replica();
+  /// `fields` are added to the JSON object, each after a comma.
   [[nodiscard]] Outcome done(const Result<void>& outcome,
                              const std::string& message,
-                             NodeId id = {}) const;
-  [[nodiscard]] static Reply question(const std::string& loss) {
-    return {Reply::Kind::question, text_of(loss)};
+                             const std::string& fields = {}) const;
+  /// Returns the question, unless the operator has confirmed these very words, or given --yes.
+  [[nodiscard]] std::optional<Reply> ask(const std::string& question) const;
+  /// Returns false after a stop, or when the member no longer answers.
+  [[nodiscard]] bool look_again() {
+    return detail::sleep_unless(stop_, std::chrono::milliseconds(250)) && look();
   }
   void log(LogLevel level, std::string_view event, const std::string& text) const;
 
   // operation_group.cpp
   [[nodiscard]] Outcome at_working_replica(Function function);
+  /// Returns the refusal of a change of the voters, or its question.
+  [[nodiscard]] std::optional<Outcome> guard_voters() const;
   [[nodiscard]] NodeId choose_host() const;
   [[nodiscard]] Outcome forward(NodeId host) const;
   [[nodiscard]] Outcome add_member();
@@ -72,7 +84,11 @@ class Operation {
   // operation_member.cpp
   [[nodiscard]] Outcome snapshot();
   [[nodiscard]] Outcome hold_level();
+  [[nodiscard]] Outcome hold_in_cluster(std::uint32_t level);
+  [[nodiscard]] Result<void> check_level(std::uint32_t held) const;
+  [[nodiscard]] Outcome release_level();
   [[nodiscard]] Outcome back_up();
+  [[nodiscard]] BackupOptions file_options() const;
   [[nodiscard]] Outcome repair();
   [[nodiscard]] Outcome recover();
 
@@ -114,7 +130,7 @@ class Operation {
   const Target& target_;
   const Request request_;
   const std::stop_token stop_;
-  const Progress progress_;
+  const Tool tool_;
   ClusterView view_;
   std::shared_ptr<Node> node_;
   bool is_logged_ = false;

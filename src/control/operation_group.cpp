@@ -11,13 +11,41 @@ Operation::Outcome Operation::at_working_replica(Function function) {
   constexpr int looks_for_an_election = 20;
   for (int looks = 0; looks < looks_for_an_election; ++looks) {
     const GroupView& seen = view_.groups[group()];
-    if (seen.replicas.contains(seen.leader) || !seen.has_quorum() || !is("move-leader")) break;
-    if (!detail::sleep_unless(stop_, std::chrono::milliseconds(250)) || !look())
-      return Errc::stopped;
+    if (seen.replicas.contains(seen.leader) || !view_.has_quorum(seen) || !is("move-leader")) break;
+    if (!look_again()) return Errc::stopped;
   }
-  if (const NodeId host = choose_host(); host != view_.self && progress_) return forward(host);
+  if (auto obstacle = guard_voters()) return *std::move(obstacle);
+  if (is("add-replica") || is("move-replica")) {
+    const auto to = view_.find_host(request_.words.back());
+    if (to && view_.hosts.contains(to->id) && !view_.hosts.at(to->id).is_reached &&
+        !view_.hosts.at(to->id).broken_links.empty())
+      return Error(Errc::peer_unreachable,
+                   view_.name_of(to->id) + " is unreachable: start it first");
+    if (tool_.progress) tool_.progress("the new replica is catching up");
+  }
+  if (const NodeId host = choose_host(); host != view_.self && tool_.progress) return forward(host);
   if (auto found = find_replica(); !found) return std::move(found).error();
   return (this->*function)();
+}
+
+/// Both the member that is asked and the one that makes the change call this, because either may
+/// run an older release.
+std::optional<Operation::Outcome> Operation::guard_voters() const {
+  if (is("add-witness")) {
+    const auto host = view_.find_host(word(1));
+    const auto left = weigh(view_, group(), Step::add_voter, {host ? host->id : NodeId()});
+    if (left) return {};
+    return Error(left.error().code(), "until the witness runs, " + left.error().message());
+  }
+  if (!is("remove") && !is("promote")) return {};
+  const auto member = view_.find_member(group(), word(1));
+  if (!member) return member.error();
+  const auto left =
+      weigh(view_, group(), is("remove") ? Step::remove : Step::add_voter, {member->host});
+  if (!left) return left.error();
+  if (is("promote")) return {};
+  return ask("The copy of the data on " + view_.name_of(member->host) +
+             " can never rejoin, and a host erases it. " + *left);
 }
 
 /// A single member that is removed exits, and could not send its answer to this one.
@@ -71,7 +99,7 @@ Operation::Outcome Operation::add_member() {
         " --initial-join=" + text_of(view_.hosts.at(view_.self).member.peer_urls) +
         (is("add-witness") ? " --witness" : ", and then promote it.");
   }
-  return done({}, message, *id);
+  return done({}, message, R"(,"id":)" + json_of(to_string(*id)));
 }
 
 Operation::Outcome Operation::promote() {
@@ -84,21 +112,8 @@ Operation::Outcome Operation::promote() {
 Operation::Outcome Operation::remove() {
   const auto member = view_.find_member(group(), word(1));
   if (!member) return member.error();
-  const std::string name = view_.name_of(member->host);
-  const auto copies =
-      std::ranges::count_if(view_.groups.at(group()).newest.members, [&](const MemberReport& each) {
-        return each.is_voter && !each.is_witness && each.id != member->id;
-      });
-  if (copies == 0)
-    return Error(Errc::invalid_argument,
-                 name + " is the last voter with data: add another one first");
-  if (!request_.is_confirmed) {
-    return question("The copy of the data on " + name +
-                    " can never rejoin, and a host erases it. Voters with data that remain: " +
-                    std::to_string(copies) + ".");
-  }
   return done(call([&](auto token) { node_->async_remove(member->id, std::move(token)); }),
-              name + " is removed.");
+              view_.name_of(member->host) + " is removed.");
 }
 
 Operation::Outcome Operation::move_leader() {

@@ -1,9 +1,16 @@
 // The verbs that only a host has.
 #include <algorithm>
+#include <filesystem>
 
 #include "control/operation.hpp"
 
 namespace raftkit::control {
+
+namespace {
+
+constexpr const char* kWayPastRefusal = " If you mean to give those data up, add --discard-data";
+
+}  // namespace
 
 Result<std::vector<Member>> Operation::hosts_from(std::size_t first_word) const {
   std::vector<Member> hosts;
@@ -74,13 +81,25 @@ Operation::Outcome Operation::restore() {
   if (!generation)
     return Error(Errc::invalid_argument,
                  word(2) + " is not a generation: give all hosts the same new number");
+  if (view_.list != nullptr && !view_.list->groups.contains(group()))
+    return Error(Errc::not_found, "the cluster has no " + describe({group()}));
+  const std::string file = std::filesystem::path(word(1)).filename();
+  if (file.starts_with("group-") && file.ends_with(".backup") &&
+      !file.starts_with("group-" + word_for(group()) + "-"))
+    return Error(Errc::invalid_argument,
+                 file + " is the backup of another group: check --group, or rename the file");
   if (view_.groups[group()].leader != NodeId{0} &&
       !view_.find_member(group(), to_string(view_.self)))
     return Error(Errc::already_exists, "the group runs on other hosts: erase its replicas first");
-  if (!request_.is_confirmed)
-    return question(*replica + " starts from " + word(1) +
-                    ", which must be a backup of this very group. All later writes are lost.");
-  return done(order(group(), ReplicaOptions{*hosts, seed_from_backup(word(1)), *generation}),
+  if (auto safe = check_restore(view_, group()); !safe && !request_.discards_data)
+    return Error(safe.error().code(),
+                 safe.error().message() + " Recover the group there instead." + kWayPastRefusal);
+  if (auto question =
+          ask(*replica + " starts from " + word(1) +
+              ", which must be a backup of this very group. All later writes are lost."))
+    return *question;
+  const SeedFactory seed = seed_from_backup(word(1), file_options());
+  return done(order(group(), ReplicaOptions{*hosts, seed, *generation}),
               *replica + " is restored.");
 }
 
@@ -89,13 +108,14 @@ Operation::Outcome Operation::erase() {
   if (!replica) return replica.error();
   if (!target_.host->is_stored(group()))
     return Error(Errc::not_found, "this host stores no replica of " + describe({group()}));
-  if (request_.is_confirmed) return done(order(group(), std::nullopt), *replica + " is erased.");
-  const auto others = std::ranges::count_if(
-      view_.groups[group()].replicas,
-      [this](const auto& each) { return each.first != view_.self && each.second.is_sound; });
-  return question(*replica +
-                  " is deleted with all its data. Sound copies on other hosts that answer: " +
-                  std::to_string(others) + ".");
+  view_.groups.try_emplace(group());
+  const auto left = weigh(view_, group(), Step::erase, {view_.self});
+  if (!left && !request_.discards_data)
+    return Error(left.error().code(), left.error().message() + kWayPastRefusal);
+  if (auto question = ask(*replica + " is deleted with all its data. " +
+                          (left ? *left : "Then " + left.error().message())))
+    return *question;
+  return done(order(group(), std::nullopt), *replica + " is erased.");
 }
 
 Result<void> Operation::change_list(const placement::ListChange& wanted) const {
@@ -124,9 +144,9 @@ Operation::Outcome Operation::remove_group() {
     return Error(Errc::invalid_argument, "the cluster needs its list of hosts");
   if (is_removed()) return done({}, "The cluster has removed " + describe({group()}) + " already.");
   if (auto known = check_group(); !known && !request_.is_confirmed) return std::move(known).error();
-  if (!request_.is_confirmed)
-    return question("All replicas of " + describe({group()}) +
-                    " are deleted with their data, and its ID cannot be used again.");
+  if (auto question = ask("All replicas of " + describe({group()}) +
+                          " are deleted with their data, and its ID cannot be used again."))
+    return *question;
   return done(change_list({.removed = {group()}}),
               "The cluster has removed " + describe({group()}) + ".");
 }
@@ -161,7 +181,7 @@ Result<void> Operation::await_empty(NodeId host) const {
     if (own == status.hosts.end() || own->is_empty) return {};
     if (!own->is_retired)
       return Error(Errc::stopped, "another command has taken the retirement back");
-    progress_(
+    tool_.progress(
         "replicas left: " + std::to_string(own->replicas) +
         (status.moves.empty() && !status.waiting.empty() ? "; " + status.waiting.front() : ""));
   }

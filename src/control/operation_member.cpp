@@ -31,65 +31,126 @@ Operation::Outcome Operation::snapshot() {
 }
 
 Operation::Outcome Operation::hold_level() {
-  std::optional<std::uint32_t> level;
-  if (is("hold-level")) {
-    const auto given = parse_decimal(word(1));
-    if (!given || *given > std::numeric_limits<std::uint32_t>::max())
-      return Error(Errc::invalid_argument,
-                   word(1) + " is not a level: give a number, as `raftkit-ctl groups` shows it");
-    level = static_cast<std::uint32_t>(*given);
-  }
+  const auto given = parse_decimal(word(1));
+  if (!given || *given > std::numeric_limits<std::uint32_t>::max())
+    return Error(Errc::invalid_argument,
+                 word(1) + " is not a level: give a number, as `raftkit-ctl groups` shows it");
+  const auto level = static_cast<std::uint32_t>(*given);
+  if (auto in_time = check_level(level); !in_time) return std::move(in_time).error();
   const bool is_for_all = target_.host != nullptr && !request_.group;
+  if (is_for_all && view_.placement) {
+    auto held = hold_in_cluster(level);
+    if (held || held.error() != Errc::not_supported) return held;
+  }
   if (auto found = is_for_all ? Result<void>() : find_replica(); !found)
     return std::move(found).error();
   is_for_all ? target_.host->hold_level(level) : node_->hold_level(level);
   return done(
-      {},
-      view_.name_of(view_.self) + (level ? " holds the level at " + word(1) + " until it stops."
-                                         : " lets the level rise."));
+      look_again() ? check_level(level) : Errc::stopped,
+      view_.name_of(view_.self) + " holds the level at " + word(1) + " until it stops." +
+          (is_for_all ? " That covers only its own groups, so run this on every host." : ""));
+}
+
+/// The list cannot keep the hold while a host runs raftkit 0.6.0.
+Operation::Outcome Operation::hold_in_cluster(std::uint32_t level) {
+  if (auto listed = change_list({.barred_level = std::uint64_t{level} + 1}); !listed)
+    return std::move(listed).error();
+  const auto lacks_hold = [level](const auto& each) {
+    const auto held = each.second.details.held_level;
+    return each.second.state == HostView::State::up && (!held || *held > level);
+  };
+  do {
+    tool_.progress("the hosts are learning of the hold");
+    if (!look_again()) return Errc::stopped;
+  } while (view_.list->held_level() == level && std::ranges::any_of(view_.hosts, lacks_hold));
+  return done(check_level(level),
+              "The cluster holds the level at " + word(1) + " until `raftkit-ctl release-level`.");
+}
+
+Result<void> Operation::check_level(std::uint32_t held) const {
+  for (const auto& [id, seen] : view_.groups) {
+    if (id == kHostListGroup || request_.group.value_or(id) != id || seen.newest.level <= held)
+      continue;
+    return Error(Errc::invalid_argument,
+                 (view_.has_hosts ? describe({id}) : "the cluster") + " has the level " +
+                     std::to_string(seen.newest.level) +
+                     " already. A level never falls, so a rollback below it is impossible");
+  }
+  return {};
+}
+
+Operation::Outcome Operation::release_level() {
+  if (target_.host == nullptr || request_.group) {
+    if (auto found = find_replica(); !found) return std::move(found).error();
+    node_->hold_level({});
+  } else {
+    target_.host->hold_level({});
+  }
+  if (view_.list == nullptr || !view_.list->held_level())
+    return done({}, view_.name_of(view_.self) + " lets the level rise.");
+  if (request_.group)
+    return Error(Errc::invalid_argument, "the whole cluster holds the level: leave --group out");
+  return done(change_list({.barred_level = 0}), "The cluster lets the level rise.");
+}
+
+/// The callback keeps the tool's disk alive, because a backup's thread may outlast this operation.
+BackupOptions Operation::file_options() const {
+  return {tool_.files.get(), [stop = stop_, tool = tool_](const BackupProgress& own) {
+            if (stop.stop_requested()) throw std::runtime_error("the command was cancelled");
+            if (const std::uint64_t mebibytes = own.done_bytes >> 20U; mebibytes > 0)
+              tool.progress(std::to_string(mebibytes) + " MiB are done");
+          }};
 }
 
 Operation::Outcome Operation::back_up() {
+  const std::string& path = word(1);
   const std::string own_files =
       std::filesystem::weakly_canonical(target_.data_directory + "/member");
-  if ((std::filesystem::weakly_canonical(word(1)) / "").string().starts_with(own_files + "/"))
+  std::error_code unseen;  // The member may have no access to the tool's directories.
+  if ((std::filesystem::weakly_canonical(path, unseen) / "").string().starts_with(own_files + "/"))
     return Error(Errc::invalid_argument,
-                 word(1) + " is among the member's own files: choose another place");
-  if (!request_.is_confirmed && (std::filesystem::is_regular_file(word(1)) ||
-                                 std::filesystem::exists(word(1) + placement::kManifestName)))
-    return question("What " + word(1) + " holds now is replaced.");
-  const BackupOptions options{
-      nullptr, [stop = stop_, progress = progress_](const BackupProgress& own) {
-        if (stop.stop_requested()) throw std::runtime_error("the backup was cancelled");
-        if (const std::uint64_t mebibytes = own.done_bytes >> 20U; mebibytes > 0)
-          progress(std::to_string(mebibytes) + " MiB are written");
-      }};
-  if (target_.cluster != nullptr && !request_.group) {
-    const auto listed = placement::back_up_cluster(*target_.cluster, word(1), options, stop_);
-    if (!listed) return listed.error();
-    return done({},
-                *listed == placement::ListedBy::quorum
-                    ? "All groups are saved in " + word(1) + "."
-                    : "The known groups are saved in " + word(1) + ": " +
-                          placement::kUnconfirmedList + ".");
+                 path + " is among the member's own files: choose another place");
+  storage::Disk& disk = tool_.files != nullptr ? *tool_.files : storage::posix_disk();
+  const bool is_of_all = target_.cluster != nullptr && !request_.group;
+  if (auto found = is_of_all ? Result<void>() : find_replica(); !found)
+    return std::move(found).error();
+  if (!is_of_all && disk.list(path))
+    return Error(Errc::invalid_argument, path + " is a directory: name a file in it");
+  if (disk.exists(is_of_all ? path + placement::kManifestName : path)) {
+    if (auto question = ask("What " + path + " holds now is replaced.")) return *question;
   }
-  if (auto found = find_replica(); !found) return std::move(found).error();
-  // A member that lags must not miss acknowledged writes. Without a quorum, its copy is still worth
-  // saving.
-  const bool is_current = node_->status().leader && call<Index>([&](auto token) {
-                            node_->async_read_index(std::move(token));
-                          });
+  // A member that lags or is cut off must not replace a backup that has newer writes.
+  const auto read_index = [this](auto token) { node_->async_read_index(std::move(token)); };
+  const auto has_quorum = [this](GroupId id) { return view_.has_quorum(view_.groups.at(id)); };
+  const bool is_current =
+      is_of_all ? has_quorum(kHostListGroup) : has_quorum(group()) && call<Index>(read_index);
+  if (!is_current && !request_.may_be_stale)
+    return Error(Errc::no_leader,
+                 view_.name_of(view_.self) +
+                     " reaches no quorum, so the backup could lack newer writes or groups. Run "
+                     "this on another member, or add --stale to save what this one has");
+  std::string saved = "All groups are saved in " + path + ".";
+  if (is_of_all) {
+    const auto least =
+        request_.may_be_stale ? placement::ListedBy::this_host : placement::ListedBy::quorum;
+    const auto listed =
+        placement::back_up_cluster(*target_.cluster, path, file_options(), stop_, least);
+    if (!listed) return listed.error();
+    if (*listed == placement::ListedBy::quorum) return done({}, saved, R"(,"stale":false)");
+    saved = "The known groups are saved in " + path + ": " + placement::kUnconfirmedList + ".";
+    return done({}, saved, R"(,"stale":true)");
+  }
   const auto written = call<BackupInfo>(
-      [&](auto token) { node_->async_backup(word(1), options, std::move(token.target)); });
+      [&](auto token) { node_->async_backup(path, file_options(), std::move(token.target)); });
   if (!written && written.error() == Errc::not_supported)
     return Error(Errc::not_supported,
-                 "a backup needs capture() and restore() in the program's state machine");
+                 "the program's state machine takes no snapshots, so it has no backups");
   if (!written) return written.error();
-  return done(
-      {},
-      word(1) + " has the state up to entry " + std::to_string(written->meta.last.index.value) +
-          "." +
-          (is_current ? "" : " The member reaches no quorum, so newer writes may be missing."));
+  saved = path + " has the state up to entry " + to_string(written->meta.last.index) + ".";
+  if (is_current) return done({}, saved, R"(,"stale":false)");
+  return done({},
+              saved + " The member reaches no quorum, so newer writes may be missing.",
+              R"(,"stale":true)");
 }
 
 Operation::Outcome Operation::repair() {
@@ -98,6 +159,12 @@ Operation::Outcome Operation::repair() {
   if (request_.words.size() > 1) {
     const auto member = view_.find_member(group(), word(1));
     if (!member) return member.error();
+    const ReplicaReport* own = view_.groups.at(group()).report_of(*member);
+    if (member->host == view_.self || member->is_witness || (own != nullptr && !own->is_sound))
+      return Error(Errc::invalid_argument,
+                   word(1) +
+                       " cannot be the source: run this on the member that is wrong, and name one "
+                       "that is right");
     source = member->id;
   }
   const NodeStatus status = node_->status();
@@ -105,24 +172,24 @@ Operation::Outcome Operation::repair() {
       (status.comparison == nullptr || !status.comparison->is_disputed()))
     return Error(Errc::invalid_argument,
                  "this replica is sound, and no comparison disputes its state");
-  if (!request_.is_confirmed)
-    return question("The state on " + view_.name_of(view_.self) + " is replaced by that of " +
-                    (source ? word(1) : "another member") +
-                    ". Whatever only this copy has is lost.");
+  if (auto question =
+          ask("The state on " + view_.name_of(view_.self) + " is replaced by that of " +
+              (source ? word(1) : "another member") + ". Whatever only this copy has is lost."))
+    return *question;
   node_->repair(source);
   return done({}, "The repair is ordered. `raftkit-ctl wait` returns when it has ended.");
 }
 
 Operation::Outcome Operation::recover() {
   std::vector<GroupId> lost;
+  std::string obstacle = "no such group has lost its quorum, so none needs a recovery";
   for (const auto& [id, each] : view_.groups) {
-    const auto fit = view_.check_survivor(id);
+    const auto fit = check_survivor(view_, id, view_.self);
     if (fit && request_.group.value_or(id) == id) lost.push_back(id);
     if (!fit && (request_.group == id || !view_.has_hosts)) return fit.error();
+    if (!fit && !view_.has_quorum(each)) obstacle = describe({id}) + ": " + fit.error().message();
   }
-  if (lost.empty())
-    return Error(Errc::not_found,
-                 "this host is not the best survivor of any such group without a quorum");
+  if (lost.empty()) return Error(Errc::not_found, obstacle);
   const std::string subject = view_.name_of(view_.self) + " becomes the only member of " +
                               (view_.has_hosts ? describe(lost) : "a new cluster");
   const auto& replicas = view_.groups.at(lost.front()).replicas;
@@ -132,11 +199,12 @@ Operation::Outcome Operation::recover() {
     if (host != view_.self && !view_.has_hosts)
       others += " Stop " + view_.name_of(host) + " and set its data aside: do not recover it too.";
   }
-  if (!request_.is_confirmed)
-    return question(subject + loss_by_recovery(view_, lost.size() == 1 ? last : Index()) + others);
+  if (auto question =
+          ask(subject + loss_by_recovery(view_, lost.size() == 1 ? last : Index()) + others))
+    return *question;
   if (view_.has_hosts) {
     for (const GroupId id : lost) {
-      progress_("recovering " + describe({id}));
+      tool_.progress("recovering " + describe({id}));
       if (auto forced = order(id, ReplicaOptions{.force_new_group = true}); !forced)
         return std::move(forced).error();
     }

@@ -18,7 +18,7 @@ void Operations::serve_peers() {
     if (request) request->origin += ", through " + to_string(from);
     self->start(
         request,
-        Source::peer,
+        nullptr,
         [engine = self->target_.engine,
          own = std::make_shared<Answer>(std::move(answer))](const Reply& reply) {
           engine->in_strand({nullptr, [own, reply] { (*own)(base::encode_record(reply)); }});
@@ -46,51 +46,65 @@ std::shared_ptr<Connection> Operations::open(Stream::Socket socket) {
   }
   const Send send =
       [self = shared_from_this(), executor, weak = std::weak_ptr(connection)](const Reply& reply) {
-        self->post(executor,
-                   [weak,
-                    is_last = reply.kind != Reply::Kind::progress,
-                    frame = frame_of(base::encode_record(reply))] {
-                     if (const auto client = weak.lock())
-                       is_last ? client->finish(frame) : client->offer(frame);
-                   });
+        self->post(executor, [weak, reply] {
+          const auto client = weak.lock();
+          if (client == nullptr) return;
+          std::string frame = frame_of(base::encode_record(reply));
+          if (reply.is_last()) return client->finish(std::move(frame));
+          reply.file ? client->send(std::move(frame)) : client->offer(std::move(frame));
+        });
       };
-  connection->start([this, send, origin = *caller, received = std::string()](
-                        Connection& client, std::string_view bytes) mutable {
-    const auto frame = take_frame(received.append(bytes), kMaxRequestBytes);
+  connection->start([this,
+                     send,
+                     origin = *caller,
+                     received = std::string(),
+                     files = std::make_shared<ToolDisk>(send)](Connection& client,
+                                                               std::string_view bytes) mutable {
+    const bool has_begun = client.has_work();
+    const auto frame =
+        take_frame(received.append(bytes), has_begun ? kMaxFileAnswerBytes : kMaxRequestBytes);
     if (frame && !*frame) return true;
-    auto request = frame ? base::decode_record<Request>(frame->value()) : frame.error();
+    const Result<Bytes> record = frame ? Result<Bytes>(frame->value()) : frame.error();
+    if (has_begun) {
+      files->on_answer(base::decode_record<FileAnswer>(record));
+      if (!frame) client.close();
+      return frame.has_value();
+    }
+    auto request = base::decode_record<Request>(record);
     if (request) request->origin = origin;
-    client.await(start(request, Source::tool, send));
+    client.await(start(request, files, send));
     return true;  // The end of the stream cancels the operation.
   });
   return connection;
 }
 
-/// Half of the threads are kept for requests that end at once, so the status shows what the others
-/// wait for.
 std::stop_source Operations::start(const Result<Request>& request,
-                                   Source source,
+                                   const std::shared_ptr<ToolDisk>& files,
                                    const Send& send) {
-  constexpr std::size_t max_threads = 16;
+  constexpr std::ptrdiff_t threads_per_lane = 8;
   const auto started = base::no_throw(Errc::overloaded, [&]() -> Result<std::stop_source> {
     const auto verb = request ? verb_of(*request) : request.error();
     if (!verb) return verb.error();
-    const bool is_brief = verb->scope == Verb::Scope::view && verb->name != "wait";
-    Operation::Progress progress;
-    if (source == Source::tool)
-      progress = [send](const std::string& text) { send({Reply::Kind::progress, text_of(text)}); };
+    Lane lane = verb->scope == Verb::Scope::view ? Lane::views : Lane::changes;
+    if (verb->name == "wait") lane = Lane::waits;
+    Operation::Tool tool{nullptr, request->opens_files ? files : nullptr};
+    if (files != nullptr)
+      tool.progress = [send](const std::string& text) {
+        send({Reply::Kind::progress, text_of(text)});
+      };
 
     const std::lock_guard lock(mutex_);
     if (phase_ != Phase::open) return Error(Errc::stopped, "the member is stopping");
     running_.remove_if(
         [](const Running& each) { return each.has_ended || !each.thread.joinable(); });
-    if (running_.size() >= (is_brief ? max_threads : max_threads / 2))
-      return Error(
-          Errc::overloaded,
-          std::to_string(running_.size()) + " commands are running: wait for one, or interrupt it");
+    if (std::ranges::count(running_, lane, &Running::lane) >= threads_per_lane)
+      return Error(Errc::overloaded,
+                   "8 commands of this kind are running: wait for one, or interrupt it");
     Running& own = running_.emplace_back();
-    own.thread = std::jthread([this, &own, request, send, progress](const std::stop_token& stop) {
-      send(Operation(target_, *request, stop, progress).run());
+    own.lane = lane;
+    own.thread = std::jthread([this, &own, request, send, tool](const std::stop_token& stop) {
+      if (tool.files != nullptr) tool.files->end_with(stop);
+      send(Operation(target_, *request, stop, tool).run());
       own.has_ended = true;
     });
     return own.thread.get_stop_source();

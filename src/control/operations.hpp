@@ -9,6 +9,7 @@
 #include "control/listener.hpp"
 #include "control/protocol.hpp"
 #include "control/target.hpp"
+#include "control/tool_disk.hpp"
 
 namespace raftkit::control {
 
@@ -27,14 +28,18 @@ class Operations : public std::enable_shared_from_this<Operations> {
 
  private:
   using Send = std::function<void(const Reply&)>;
-  enum class Source : std::uint8_t { tool, peer };
+  /// Each lane has its own threads, so the status shows what the others wait for.
+  enum class Lane : std::uint8_t { views, waits, changes };
   struct Running {
+    Lane lane = Lane::views;
     std::atomic<bool> has_ended = false;
     std::jthread thread;
   };
 
-  /// Calls `send` on any thread, also with a refusal.
-  std::stop_source start(const Result<Request>& request, Source source, const Send& send);
+  /// Calls `send` on any thread, also with a refusal. `files` is null for another member's request.
+  std::stop_source start(const Result<Request>& request,
+                         const std::shared_ptr<ToolDisk>& files,
+                         const Send& send);
   void post(const boost::asio::any_io_executor& to, std::function<void()> work);
 
   const Target target_;

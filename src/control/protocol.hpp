@@ -17,6 +17,7 @@
 namespace raftkit::control {
 
 inline constexpr std::size_t kMaxRequestBytes = std::size_t{16} << 10;
+inline constexpr std::size_t kMaxFileAnswerBytes = std::size_t{32} << 20;
 inline constexpr std::size_t kMaxReplyBytes = std::size_t{256} << 20;
 
 struct Request {
@@ -24,21 +25,67 @@ struct Request {
   std::optional<GroupId> group = {};
   bool is_json = false;
   bool is_confirmed = false;
-  std::string origin = {};  ///< The member that takes the request from the tool sets it.
+  std::string origin = {};   ///< The member that takes the request from the tool sets it.
+  std::string shown = {};    ///< the question that was confirmed; empty after --yes
+  bool opens_files = false;  ///< The tool answers FileCalls. That of raftkit 0.6.0 does not.
+  bool may_be_stale = false;
+  bool discards_data = false;
 
   static auto fields(auto& self) {
-    return std::tie(self.words, self.group, self.is_json, self.is_confirmed, self.origin);
+    auto& [words, group, json, confirmed, origin, shown, files, stale, discards] = self;
+    return std::tie(words, group, json, confirmed, origin, shown, files, stale, discards);
   }
 };
 
+/// A call of storage::Disk, or of the file that was last opened, which the tool makes for the
+/// member.
+struct FileCall {
+  /// On the wire: never reuse a value.
+  enum class Kind : std::uint8_t {
+    create,
+    write,
+    sync,
+    open,
+    read,
+    list,
+    lock,
+    rename,
+    remove,
+    make_directory,
+    sync_directory
+  };
+
+  Kind kind = Kind::open;
+  std::string path = {};
+  std::string data = {};  ///< that are written, or the new name
+  std::uint64_t offset = 0;
+  std::uint64_t size = 0;
+
+  static auto fields(auto& self) {
+    return std::tie(self.kind, self.path, self.data, self.offset, self.size);
+  }
+};
+
+struct FileAnswer {
+  Errc error = {};
+  std::string data = {};  ///< that were read, or the error's message
+  std::uint64_t size = 0;
+  std::vector<std::string> names = {};
+
+  static auto fields(auto& self) { return std::tie(self.error, self.data, self.size, self.names); }
+};
+
 struct Reply {
-  /// On the wire: never reuse a value. Each kind but `progress` is the last reply.
-  enum class Kind : std::uint8_t { done = 0, failed = 1, unwell = 2, question = 3, progress = 4 };
+  /// On the wire: never reuse a value.
+  enum class Kind : std::uint8_t { done, failed, unwell, question, progress, file };
 
   Kind kind = Kind::done;
   std::string text;
+  std::optional<FileCall> file = {};
 
-  static auto fields(auto& self) { return std::tie(self.kind, self.text); }
+  [[nodiscard]] bool is_last() const { return kind != Kind::progress && kind != Kind::file; }
+
+  static auto fields(auto& self) { return std::tie(self.kind, self.text, self.file); }
 };
 
 /// Puts the record's size in front of it, in four little-endian bytes.
@@ -64,8 +111,9 @@ struct Verb {
 using Scope = Verb::Scope;
 
 inline constexpr auto kVerbs = std::to_array<Verb>({
-    {Scope::view, "status", "", "Say whether all is well, and list members or hosts."},
-    {Scope::view, "wait", "", "Wait until all is well and nothing moves."},
+    {Scope::view, "status", "", "List the problems, and the members or hosts."},
+    {Scope::view, "wait", "", "Wait until only warnings are left, and nothing moves."},
+    {Scope::view, "may-stop", "[HOST...]", "Say whether these, or the one asked, may stop now."},
     {Scope::view, "groups", "", "List the groups with their leaders and lag."},
     {Scope::view, "members", "", "List the members of a group."},
     {Scope::view, "events", "", "List the latest log lines of all members."},
@@ -79,9 +127,9 @@ inline constexpr auto kVerbs = std::to_array<Verb>({
     {Scope::group, "compare", "", "Compare the digests of all replicas."},
     {Scope::member, "snapshot", "", "Take a snapshot, and shorten the log."},
     {Scope::member, "backup", "PATH", "Save a group to a file, or all to a directory."},
-    {Scope::member, "repair", "[MEMBER]", "Replace a suspended or disputed state."},
+    {Scope::member, "repair", "[SOURCE]", "Replace the state here by that of another member."},
     {Scope::member, "recover", "", "Go on alone after the loss of the quorum."},
-    {Scope::member, "hold-level", "LEVEL", "Keep the level from rising, until the next start."},
+    {Scope::member, "hold-level", "LEVEL", "Keep the level from rising, to allow a rollback."},
     {Scope::member, "release-level", "", "Let the level rise again."},
     {Scope::member, "restart", "", "Start a host's replica that has failed."},
     {Scope::member, "erase", "", "Delete a host's replica."},

@@ -1,6 +1,7 @@
 // A log sink that remembers its latest lines.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <deque>
 #include <mutex>
@@ -18,12 +19,18 @@ struct LoggedEvent {
   std::string name;
   std::string text;
 
+  /// Returns whether it is a warning, an error or an operator's command.
+  [[nodiscard]] bool is_notable() const {
+    return level > LogLevel::info || name == "control_command";
+  }
+
   static auto fields(auto& self) {
     return std::tie(self.unix_milliseconds, self.level, self.name, self.text);
   }
 };
 
-/// It passes all lines on to the application's sink. Thread-safe.
+/// Routine lines cannot push notable ones out, nor can one warning all others. It passes all lines
+/// on to the application's sink. Thread-safe.
 class RecentEvents final : public LogSink {
  public:
   static constexpr std::size_t kCount = 50;
@@ -50,12 +57,18 @@ class RecentEvents final : public LogSink {
       text.append(" ").append(field.key).append("=").append(field.value);
     const auto now =
         std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
+    const LoggedEvent event{static_cast<std::uint64_t>(now),
+                            record.level,
+                            std::string(record.event),
+                            text.substr(0, max_text_bytes)};
     const std::lock_guard lock(mutex_);
-    if (events_.size() == kCount) events_.pop_front();
-    events_.push_back({static_cast<std::uint64_t>(now),
-                       record.level,
-                       std::string(record.event),
-                       text.substr(0, max_text_bytes)});
+    const auto keep_at_most = [this](std::size_t most, const auto& is_alike) {
+      if (std::cmp_greater(std::ranges::count_if(events_, is_alike), most))
+        events_.erase(std::ranges::find_if(events_, is_alike));
+    };
+    events_.push_back(event);
+    keep_at_most(kCount / 3, [&](const LoggedEvent& each) { return each.name == event.name; });
+    keep_at_most(kCount, [&](const auto& each) { return each.is_notable() == event.is_notable(); });
   }
 
   const std::shared_ptr<LogSink> next_;

@@ -3,13 +3,13 @@
 
 #include <map>
 
-#include "raftkit/node_types.hpp"
-
+#include "control/problems.hpp"
 #include "control/recent_events.hpp"
+#include "placement/placement.hpp"
 
 namespace raftkit::control {
 
-/// A member of a replica's group. Only a leader sets the last three fields.
+/// A member of a replica's group. Only a leader sets `is_connected`, `match` and `problem`.
 struct MemberReport {
   NodeId id;
   NodeId host;
@@ -18,21 +18,17 @@ struct MemberReport {
   bool is_connected = true;
   Index match = {};
   Errc problem = {};
+  bool has_run = true;
 
   static auto fields(auto& self) {
-    return std::tie(self.id,
-                    self.host,
-                    self.is_voter,
-                    self.is_witness,
-                    self.is_connected,
-                    self.match,
-                    self.problem);
+    auto& [id, host, voter, witness, connected, match, problem, has_run] = self;
+    return std::tie(id, host, voter, witness, connected, match, problem, has_run);
   }
 };
 
 struct ReplicaReport {
   NodeId id;
-  std::string problem;    ///< with its remedy
+  std::string problem;    ///< in words
   bool is_sound = false;  ///< It runs, and has a state that can be used.
   bool is_ready = false;  ///< for clients
   NodeId leader = {};
@@ -44,6 +40,9 @@ struct ReplicaReport {
   std::uint32_t level = 0;
   std::vector<MemberReport> members = {};  ///< empty if the replica does not run
   bool is_left_behind = false;             ///< by a recovery
+  Code code = Code::none;  ///< of `problem`; not from raftkit 0.6.0, like what follows
+  std::optional<std::uint64_t> unchanged_seconds = {};  ///< of its fault, leader and voters
+  std::optional<std::uint64_t> behind_seconds = {};     ///< since it has heard of what it lacks
 
   static auto fields(auto& self) {
     return std::tie(self.id,
@@ -58,7 +57,46 @@ struct ReplicaReport {
                     self.applied,
                     self.level,
                     self.members,
-                    self.is_left_behind);
+                    self.is_left_behind,
+                    self.code,
+                    self.unchanged_seconds,
+                    self.behind_seconds);
+  }
+};
+
+/// A problem of a whole host.
+struct Finding {
+  Code code = Code::none;
+  std::string text;
+  std::optional<std::uint64_t> seconds = {};
+  std::string advice = {};  ///< in place of the usual one
+
+  static auto fields(auto& self) {
+    return std::tie(self.code, self.text, self.seconds, self.advice);
+  }
+};
+
+/// The connection from the reporting host to another one.
+struct LinkReport {
+  std::string error;  ///< empty if it works
+  std::uint64_t seconds = 0;
+  bool is_refused = false;  ///< The other host seems to run, but the handshake fails.
+
+  static auto fields(auto& self) { return std::tie(self.error, self.seconds, self.is_refused); }
+};
+
+/// What raftkit 0.6.0 does not report.
+struct HostDetails {
+  std::string version;
+  std::vector<Finding> findings = {};
+  std::map<NodeId, LinkReport> links = {};
+  std::optional<std::uint64_t> free_bytes = {};
+  std::optional<std::uint64_t> held_level = {};
+  bool owns_replicas = false;  ///< The tool can start and erase them.
+
+  static auto fields(auto& self) {
+    auto& [version, findings, links, free_bytes, held_level, owns_replicas] = self;
+    return std::tie(version, findings, links, free_bytes, held_level, owns_replicas);
   }
 };
 
@@ -66,14 +104,21 @@ struct HostReport {
   std::map<NodeId, Member> hosts;  ///< the names and URLs of this host, and of those of its groups
   std::map<GroupId, ReplicaReport> replicas;
   std::vector<LoggedEvent> events;
-  std::string problem;  ///< of the whole host, with its remedy
+  std::string problem;  ///< the first finding, for raftkit 0.6.0
   bool has_failed = false;
   std::uint64_t log_bytes = 0;
+  HostDetails details = {};
 
   static auto fields(auto& self) {
-    return std::tie(
-        self.hosts, self.replicas, self.events, self.problem, self.has_failed, self.log_bytes);
+    auto& [hosts, replicas, events, problem, has_failed, log_bytes, details] = self;
+    return std::tie(hosts, replicas, events, problem, has_failed, log_bytes, details);
   }
 };
+
+/// Reports all but the events, the disk and the certificates, and wakes no group. `host` and
+/// `cluster` may be null. Only the engine's strand may call it.
+[[nodiscard]] HostReport report_of(runtime::Engine& engine,
+                                   runtime::GroupManager* host,
+                                   const placement::Placement* cluster);
 
 }  // namespace raftkit::control

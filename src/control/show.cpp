@@ -23,8 +23,40 @@ std::string role_of(const GroupView& group, const MemberReport& member) {
   return member.is_voter ? "follower" : "learner";
 }
 
-std::uint64_t entries_in(const ReplicaReport& replica) {
-  return replica.members.empty() ? 0 : replica.last.index.value + 1 - replica.first.value;
+using Number = std::optional<std::uint64_t>;
+
+/// A replica that does not run, or has not reported, has no figures.
+Number if_known(const ReplicaReport& replica, std::uint64_t number) {
+  return replica.members.empty() || replica.id == NodeId{0} ? Number() : number;
+}
+
+Number entries_in(const ReplicaReport& replica) {
+  return if_known(replica, replica.last.index.value + 1 - replica.first.value);
+}
+
+/// The leader also knows how far a follower has come that has not reported.
+Number lag_of(const GroupView& group, const MemberReport& member) {
+  const ReplicaReport* own = group.report_of(member);
+  const bool runs = own != nullptr && !own->members.empty();
+  if (!runs && member.match == Index{0}) return {};
+  const Index commit = group.newest.commit;
+  return commit.value - std::min(commit, runs ? own->applied : member.match).value;
+}
+
+/// Appends what the tables of hosts and of members have in common.
+void add_row(Table& table, std::vector<Cell> row, const HostView& host) {
+  const Number free = host.details.free_bytes;
+  row.insert(row.end(),
+             {host.details.version,
+              free ? *free >> 20U : Number(),
+              host.details.held_level,
+              host.member.peer_urls});
+  table.rows.push_back(std::move(row));
+}
+
+Table with_details(std::vector<std::string> columns) {
+  columns.insert(columns.end(), {"version", "free_mib", "held_level", "peer_urls"});
+  return {std::move(columns)};
 }
 
 std::string time_of(const LoggedEvent& event) {
@@ -38,24 +70,47 @@ std::string time_of(const LoggedEvent& event) {
 }
 
 Table hosts_table(const ClusterView& view) {
-  Table table{{"name", "id", "zone", "state", "replicas", "leaders", "log_bytes", "peer_urls"}};
-  for (const auto& [id, host] : view.hosts)
-    table.rows.push_back({view.name_of(id),
-                          to_string(id),
-                          host.zone,
-                          state_of(host),
-                          host.replicas,
-                          host.leaders,
-                          host.log_bytes,
-                          host.member.peer_urls});
+  Table table = with_details({"name", "id", "zone", "state", "replicas", "leaders", "log_bytes"});
+  for (const auto& [id, host] : view.hosts) {
+    const Number log_bytes = host.state == HostView::State::up ? host.log_bytes : Number();
+    add_row(table,
+            {view.name_of(id),
+             to_string(id),
+             host.zone,
+             state_of(host),
+             host.replicas,
+             host.leaders,
+             log_bytes},
+            host);
+  }
   std::ranges::sort(table.rows);
   return table;
 }
 
 Table moves_table(const ClusterView& view) {
   Table table{{"group", "from", "to"}};
-  for (const ClusterStatus::Move& move : view.moves)
+  if (!view.placement) return table;
+  for (const ClusterStatus::Move& move : view.placement->moves)
     table.rows.push_back({word_for(move.group), view.name_of(move.from), view.name_of(move.to)});
+  return table;
+}
+
+Table problems_table(const ClusterView& view) {
+  Table table{
+      {"code", "severity", "seconds", "host", "groups", "text", "remedy", "command", "run_on"}};
+  for (const Problem& each : view.problems) {
+    std::vector<std::string> groups;
+    std::ranges::transform(each.groups, std::back_inserter(groups), word_for);
+    table.rows.push_back({std::string(kind_of(each.code).name),
+                          name_of(each.severity()),
+                          each.seconds,
+                          view.name_of(each.host),
+                          groups,
+                          each.text,
+                          each.remedy.advice,
+                          each.remedy.command,
+                          view.name_of(each.remedy.run_on)});
+  }
   return table;
 }
 
@@ -68,9 +123,20 @@ std::string summary_of(const ClusterView& view) {
       view.has_hosts ? counted(view.hosts.size(), "host") + " and " +
                            counted(view.groups.size() - view.groups.count(kHostListGroup), "group")
                      : counted(members_table(view, {}).rows.size(), "member");
-  return view.problems.empty()
-             ? "All is well with " + size + "."
-             : "The cluster of " + size + " has " + counted(view.problems.size(), "problem") + ".";
+  if (view.problems.empty()) return "All is well with " + size + ".";
+  const auto down = std::ranges::count_if(view.groups, [&view](const auto& each) {
+    return each.first != kHostListGroup &&
+           (each.second.leader == NodeId{0} || !view.has_quorum(each.second));
+  });
+  const std::string harm = view.has_hosts
+                               ? " Groups that serve no call: " + std::to_string(down) + "."
+                               : " It serves no call.";
+  return "The cluster of " + size + " has " + counted(view.problems.size(), "problem") + "." +
+         (down == 0 ? "" : harm);
+}
+
+std::vector<std::string> waiting_in(const ClusterView& view) {
+  return view.placement ? view.placement->waiting : std::vector<std::string>();
 }
 
 }  // namespace
@@ -86,14 +152,20 @@ Table groups_table(const ClusterView& view) {
                "log_entries",
                "level",
                "problem"}};
+  std::map<GroupId, std::string> worst;
+  for (const Problem& each : view.problems) {
+    const std::string place = each.host == NodeId{0} ? "" : view.name_of(each.host) + ": ";
+    for (const GroupId id : each.groups)
+      worst.try_emplace(id, place + std::string(kind_of(each.code).name));
+  }
   for (const auto& [id, group] : view.groups) {
     const ReplicaReport& newest = group.newest;
     std::vector<std::string> voters;
     std::vector<std::string> learners;
-    std::uint64_t lag = 0;
+    Number lag;
     for (const MemberReport& member : newest.members) {
       (member.is_voter ? voters : learners).push_back(view.name_of(member.host));
-      lag = std::max(lag, group.lag_of(member));
+      lag = std::max(lag, lag_of(group, member));
     }
     std::ranges::sort(voters);
     const std::uint64_t level = id == kHostListGroup ? 0 : newest.level;
@@ -101,36 +173,35 @@ Table groups_table(const ClusterView& view) {
                           view.name_of(group.leader),
                           voters,
                           learners,
-                          newest.term.value,
-                          newest.commit.value,
+                          if_known(newest, newest.term.value),
+                          if_known(newest, newest.commit.value),
                           lag,
                           entries_in(newest),
-                          level,
-                          group.problem});
+                          if_known(newest, level),
+                          worst[id]});
   }
   return table;
 }
 
 Table members_table(const ClusterView& view, GroupId id) {
-  Table table{{"name", "id", "role", "state", "term", "last", "lag", "log_entries", "peer_urls"}};
+  Table table = with_details({"name", "id", "role", "state", "term", "last", "lag", "log_entries"});
   if (!view.groups.contains(id)) return table;
   const GroupView& group = view.groups.at(id);
   for (const MemberReport& member : group.newest.members) {
     const HostView& host = view.hosts.at(member.host);
     const ReplicaReport* reported = group.report_of(member);
-    const ReplicaReport own =
-        reported != nullptr
-            ? *reported
-            : ReplicaReport{.id = member.id, .problem = {}, .last = {{}, member.match}};
-    table.rows.push_back({view.name_of(member.host),
-                          to_string(member.id),
-                          role_of(group, member),
-                          state_of(host),
-                          own.term.value,
-                          own.last.index.value,
-                          group.lag_of(member),
-                          entries_in(own),
-                          host.member.peer_urls});
+    const ReplicaReport own = reported != nullptr ? *reported : ReplicaReport();
+    const Number last = member.match == Index{0} ? Number() : member.match.value;
+    add_row(table,
+            {view.name_of(member.host),
+             member.id == NodeId{0} ? "" : to_string(member.id),
+             role_of(group, member),
+             state_of(host),
+             if_known(own, own.term.value),
+             own.members.empty() ? last : own.last.index.value,
+             lag_of(group, member),
+             entries_in(own)},
+            host);
   }
   std::ranges::sort(table.rows);
   return table;
@@ -139,30 +210,58 @@ Table members_table(const ClusterView& view, GroupId id) {
 Table events_table(const ClusterView& view) {
   constexpr std::array levels = {"debug", "info", "warn", "error"};
   Table table{{"time", "host", "level", "event", "text"}};
+  std::vector<std::pair<const LoggedEvent*, NodeId>> all;
   for (const auto& [id, host] : view.hosts) {
     for (const LoggedEvent& each : host.events)
-      table.rows.push_back({time_of(each),
-                            view.name_of(id),
-                            levels.at(static_cast<std::size_t>(each.level) % levels.size()),
-                            each.name,
-                            each.text});
+      all.emplace_back(&each, id);
   }
-  std::ranges::stable_sort(
-      table.rows, {}, [](const auto& row) -> const Cell& { return row.front(); });
-  if (table.rows.size() > RecentEvents::kCount)
-    table.rows.erase(table.rows.begin(), table.rows.end() - RecentEvents::kCount);
+  std::ranges::stable_sort(all, {}, [](const auto& each) { return each.first->unix_milliseconds; });
+  std::map<bool, std::size_t> counts;
+  for (auto each = all.rbegin(); each != all.rend(); ++each) {
+    const LoggedEvent& event = *each->first;
+    if (++counts[event.is_notable()] > RecentEvents::kCount) continue;
+    std::string text = event.text;
+    for (const auto& [id, host] : view.hosts) {
+      const std::string digits = "=" + to_string(id);
+      if (const auto at = text.find(digits); at != std::string::npos && digits.size() > 8)
+        text.replace(at, digits.size(), "=" + view.name_of(id));
+    }
+    table.rows.push_back({time_of(event),
+                          view.name_of(each->second),
+                          levels.at(static_cast<std::size_t>(event.level) % levels.size()),
+                          event.name,
+                          text});
+  }
+  std::ranges::reverse(table.rows);
   return table;
 }
 
 std::string status_text(const ClusterView& view) {
   std::string text = summary_of(view) + "\n";
-  for (const std::string& problem : view.problems)
-    text += "  ! " + text_of(problem) + "\n";
-  for (const std::string& reason : view.waiting)
+  for (const Problem& each : view.problems) {
+    text += "  ! " + text_of(each.text) + " [" + name_of(each.severity()) + " " +
+            std::string(kind_of(each.code).name) +
+            (each.seconds ? ", for " + describe_seconds(*each.seconds) : "") + "]\n    " +
+            text_of(each.remedy.advice) + "\n";
+  }
+  for (const std::string& reason : waiting_in(view))
     text += "  Placement: " + text_of(reason) + ".\n";
   text += "\n" + (view.has_hosts ? hosts_table(view) : members_table(view, {})).text();
-  return view.moves.empty() ? text
-                            : text + "\nThese replicas are moving:\n" + moves_table(view).text();
+  const Table moves = moves_table(view);
+  return moves.rows.empty() ? text : text + "\nThese replicas are moving:\n" + moves.text();
+}
+
+std::string problems_gauge(const std::vector<Problem>& problems) {
+  std::string text =
+      "# HELP raftkit_problems The problems that raftkit-ctl status lists.\n# TYPE "
+      "raftkit_problems gauge\n";
+  for (const Kind& kind : all_kinds()) {
+    const auto count = std::ranges::count(
+        problems, &kind, [](const Problem& each) { return &kind_of(each.code); });
+    text += "raftkit_problems{code=\"" + std::string(kind.name) + "\",severity=\"" +
+            name_of(kind.severity) + "\"} " + std::to_string(count) + "\n";
+  }
+  return text;
 }
 
 std::string status_json(const ClusterView& view) {
@@ -172,8 +271,13 @@ std::string status_json(const ClusterView& view) {
   };
   add("summary", json_of(summary_of(view)));
   add("self", json_of(view.name_of(view.self)));
-  add("problems", json_of(view.problems));
-  add("waiting", json_of(view.waiting));
+  add("program", json_of(view.title));
+  add("cluster_id", json_of(to_string(view.cluster)));
+  std::vector<std::string> sentences;
+  std::ranges::transform(view.problems, std::back_inserter(sentences), &Problem::sentences);
+  add("problems", json_of(sentences));
+  add("details", problems_table(view).json());
+  add("waiting", json_of(waiting_in(view)));
   add("hosts", view.has_hosts ? hosts_table(view).json() : "[]");
   add("members", view.has_hosts ? "[]" : members_table(view, {}).json());
   add("groups", groups_table(view).json());

@@ -12,5 +12,7 @@ namespace raftkit::control {
 [[nodiscard]] Table events_table(const ClusterView& view);
 [[nodiscard]] std::string status_text(const ClusterView& view);
 [[nodiscard]] std::string status_json(const ClusterView& view);
+/// Returns the gauge in Prometheus' text format, with a series for each code.
+[[nodiscard]] std::string problems_gauge(const std::vector<Problem>& problems);
 
 }  // namespace raftkit::control

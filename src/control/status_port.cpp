@@ -75,7 +75,7 @@ std::shared_ptr<Connection> StatusPort::open(Stream stream) {
 void StatusPort::enqueue(const transport::HttpRequest& request,
                          const std::weak_ptr<Connection>& client) {
   boost::asio::post(
-      request.target == "/status.json" ? surveys_ : others_,
+      request.target == "/status.json" || request.target == "/metrics" ? surveys_ : others_,
       [this, path = request.target, method = request.method, client] {
         if (client.expired()) return;
         const auto made = base::no_throw(Errc::io_error, [&]() -> Result<HttpResponse> {
@@ -94,20 +94,18 @@ HttpResponse StatusPort::answer(const std::string& path) {
   if (path == "/") return response(200, kPageHtml, "text/html");
   if (path == "/page.js") return response(200, kPageScript, "text/javascript");
   if (path == "/livez" || path == "/readyz") return probe(path);
-  if (path == "/metrics") {
-    const std::string text = target_.engine->metrics().prometheus_text();
-    return text.empty() ? response(404, "the program keeps its metrics elsewhere\n")
-                        : response(200, text, "text/plain; version=0.0.4");
-  }
-  if (path != "/status.json")
+  if (path != "/status.json" && path != "/metrics")
     return response(404, "this port serves /, /status.json, /livez, /readyz and /metrics\n");
   if (std::chrono::steady_clock::now() >= fresh_until_) {
     const auto view = target_.survey(stop_.get_token());
     surveyed_ = view ? response(200, status_json(*view), "application/json")
                      : response(503, view.error().message());
+    gauge_ = problems_gauge(view ? view->problems : std::vector{Problem{Code::host_failed}});
     fresh_until_ = std::chrono::steady_clock::now() + std::chrono::seconds(1);
   }
-  return surveyed_;
+  if (path == "/status.json") return surveyed_;
+  return response(
+      200, target_.engine->metrics().prometheus_text() + gauge_, "text/plain; version=0.0.4");
 }
 
 /// One group without a leader must not take all its hosts out of a load balancer.

@@ -37,8 +37,9 @@ class StatusPort {
   std::shared_ptr<Tls> tls_;
   std::list<Listener> listeners_;
   std::stop_source stop_;
-  // All viewers share one survey in a second. Only surveys_ uses these two.
+  // All viewers share one survey in a second. Only surveys_ uses these three.
   transport::HttpResponse surveyed_;
+  std::string gauge_;
   std::chrono::steady_clock::time_point fresh_until_;
   // A survey waits for hosts that hang, which must not delay a probe.
   boost::asio::thread_pool surveys_{1};

@@ -9,7 +9,7 @@
 namespace raftkit::control {
 
 std::string text_of(const Cell& cell) {
-  if (const auto* number = std::get_if<std::uint64_t>(&cell)) return std::to_string(*number);
+  if (const auto* number = std::get_if<1>(&cell)) return *number ? std::to_string(**number) : "-";
   const auto* list = std::get_if<std::vector<std::string>>(&cell);
   std::string text;
   base::append_escaped(text, list == nullptr ? std::get<std::string>(cell) : config::join(*list));
@@ -17,7 +17,7 @@ std::string text_of(const Cell& cell) {
 }
 
 std::string json_of(const Cell& cell) {
-  if (const auto* number = std::get_if<std::uint64_t>(&cell)) return std::to_string(*number);
+  if (const auto* number = std::get_if<1>(&cell)) return *number ? text_of(cell) : "null";
   if (const auto* text = std::get_if<std::string>(&cell)) return base::json_string(*text);
   std::vector<std::string> items = std::get<std::vector<std::string>>(cell);
   std::ranges::transform(items, items.begin(), base::json_string);
@@ -30,8 +30,10 @@ std::string Table::text() const {
   };
   std::vector<std::string> lines(rows.size() + 1);
   for (std::size_t column = 0; column < columns.size(); ++column) {
-    if (std::ranges::all_of(rows, [&](const auto& row) { return text_of(row.at(column)).empty(); }))
-      continue;
+    const auto is_blank = [column](const std::vector<Cell>& row) {
+      return text_of(row.at(column)).empty() || json_of(row.at(column)) == "null";
+    };
+    if (std::ranges::all_of(rows, is_blank)) continue;
     const auto widest = width_of(std::ranges::max(lines, {}, width_of));
     for (std::string& line : lines)
       line.append(static_cast<std::size_t>(widest - width_of(line)) + (widest == 0 ? 0 : 2), ' ');

@@ -2,19 +2,21 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
 
 namespace raftkit::control {
 
-using Cell = std::variant<std::string, std::uint64_t, std::vector<std::string>>;
+/// A number without a value is unknown, and is printed as "-" or null.
+using Cell = std::variant<std::string, std::optional<std::uint64_t>, std::vector<std::string>>;
 
 struct Table {
   std::vector<std::string> columns;
   std::vector<std::vector<Cell>> rows = {};
 
-  /// Leaves out the columns that are empty in all rows.
+  /// Leaves out the columns that are empty or unknown in all rows.
   [[nodiscard]] std::string text() const;
   /// Returns an array with an object for each row.
   [[nodiscard]] std::string json() const;

@@ -7,7 +7,7 @@
 #include "raftkit/launch_options.hpp"
 
 #include "control/cluster_view.hpp"
-#include "placement/placement.hpp"
+#include "control/vitals.hpp"
 
 namespace raftkit::control {
 
@@ -18,6 +18,7 @@ struct Target {
   std::string data_directory;
   ControlOptions options;
   std::shared_ptr<RecentEvents> events;
+  std::shared_ptr<Vitals> vitals;
   runtime::GroupManager* host = nullptr;    ///< null for a single member
   placement::Placement* cluster = nullptr;  ///< null without PlacementOptions
   /// Makes the next start of a single member force a new cluster, if its log still ends there.
@@ -29,6 +30,10 @@ struct Target {
   // These block, and fail if the strand does not answer.
   [[nodiscard]] Result<HostReport> fetch_report(const std::stop_token& stop) const;
   [[nodiscard]] Result<ClusterView> survey(const std::stop_token& stop) const;
+
+ private:
+  [[nodiscard]] Result<ClusterView> look(const std::stop_token& stop,
+                                         const ClusterView* earlier) const;
 };
 
 }  // namespace raftkit::control

@@ -1,8 +1,8 @@
 # The tool compiles its share of the protocol itself, and so needs no other library at run time.
-add_executable(raftkit-ctl arguments.cpp main.cpp
-               ../control/local_socket.cpp ../control/local_socket_posix.cpp ../control/protocol.cpp)
+add_executable(raftkit-ctl arguments.cpp files.cpp main.cpp
+               ../config/go_duration.cpp ../config/go_values.cpp ../control/local_socket.cpp ../control/local_socket_posix.cpp ../control/protocol.cpp)
 target_include_directories(raftkit-ctl PRIVATE ${PROJECT_SOURCE_DIR}/src)
-target_link_libraries(raftkit-ctl PRIVATE raftkit::base raftkit_warnings)
+target_link_libraries(raftkit-ctl PRIVATE raftkit::wal raftkit_warnings)
 if(RAFTKIT_INSTALL)
   install(TARGETS raftkit-ctl DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT raftkit_library)
   install(FILES raftkit-ctl.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT raftkit_library)

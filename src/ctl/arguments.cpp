@@ -1,5 +1,6 @@
 #include "ctl/arguments.hpp"
 
+#include <algorithm>
 #include <array>
 #include <filesystem>
 
@@ -7,6 +8,7 @@
 #include "raftkit/version.hpp"
 
 #include "base/text/text.hpp"
+#include "config/go_values.hpp"
 
 namespace raftkit::ctl {
 
@@ -24,13 +26,16 @@ std::string help_text() {
 Shows and operates the cluster of a running raftkit program. Run it on a member's machine, as the
 member's user or as root. The default command is status.
 
-  -d, --data-dir DIR  The member's --data-dir. Default: $RAFTKIT_DATA_DIR, or default.etcd.
+  -d, --data-dir DIR  The member's --data-dir. Default: $RAFTKIT_DATA_DIR, $ETCD_DATA_DIR, or
+                      default.etcd.
   -g, --group ID      The group of a host, in decimal, or "hosts" for the list of hosts.
   -w, --watch         Repeat a command that shows the cluster, once in a second.
-  -y, --yes           Do not ask before a command that can lose data.
+  -y, --yes           Do not ask before a command that can lose data. Refusals still hold.
+  --discard-data      Let erase or restore give up a quorum, or the newest data.
+  --stale             Let backup save what this member has, although it reaches no quorum.
   --json              Print one line of JSON.
-  --timeout SECONDS   Give up after this time; 0 means never. A change may still take effect.
-                      Default: 30 for showing the cluster, and never for wait and for changes.
+  --timeout TIME      Give up after this time, such as 90 or 5m; 0 means never. A change may still
+                      take effect. Default: 30s for showing the cluster, and otherwise never.
   --help, --version
 )";
   std::optional<Verb::Scope> scope;
@@ -43,12 +48,21 @@ member's user or as root. The default command is status.
     text.append(line).append(verb.help).append("\n");
   }
   return text + R"(
-MEMBER and HOST are a name, an ID or a peer URL. Name a host that has no replica yet as ID=PEER-URL,
-unless the cluster places its groups. The member itself opens PATH, with its own permissions.
+MEMBER, SOURCE and HOST are a name, an ID or a peer URL. Name a host that has no replica yet as
+ID=PEER-URL, unless the cluster places its groups. The tool itself opens PATH.
 
 Exit status: 0 success, 1 the command has failed or was not confirmed, 2 wrong usage, 3 status or
-compare has found a problem, 4 the member cannot be reached or has not answered in time.
+compare has found a problem, or may-stop says no, 4 the member cannot be reached or has not
+answered in time.
 )";
+}
+
+bool* flag_of(Arguments& given, std::string_view option) {
+  if (option == "-w" || option == "--watch") return &given.watches;
+  if (option == "-y" || option == "--yes") return &given.request.is_confirmed;
+  if (option == "--json") return &given.request.is_json;
+  if (option == "--stale") return &given.request.may_be_stale;
+  return option == "--discard-data" ? &given.request.discards_data : nullptr;
 }
 
 Result<void> set_value(Arguments& given, std::string_view option, const std::string& value) {
@@ -64,9 +78,15 @@ Result<void> set_value(Arguments& given, std::string_view option, const std::str
     if (!id) return wrong("a decimal ID or \"hosts\"");
     given.request.group = GroupId{*id};
   } else if (option == "--timeout") {
-    given.timeout_seconds =
-        control::parse_decimal(value.ends_with('s') ? value.substr(0, value.size() - 1) : value);
-    if (!given.timeout_seconds) return wrong("a number of seconds");
+    const auto time = config::parse_duration(value);
+    given.timeout_seconds = control::parse_decimal(value);
+    if (time && time->count() >= 0)
+      given.timeout_seconds = std::chrono::ceil<std::chrono::seconds>(*time).count();
+    if (!given.timeout_seconds) return wrong("a number of seconds, or a time such as 5m");
+  } else if (bool* const flag = flag_of(given, option)) {
+    const auto is_set = config::parse_boolean(value);
+    if (!is_set) return wrong("true or false");
+    *flag = *is_set;
   } else {
     return Error(Errc::invalid_argument, "there is no option " + config::quoted(option));
   }
@@ -75,18 +95,15 @@ Result<void> set_value(Arguments& given, std::string_view option, const std::str
 
 /// Returns false for an option that needs a value, or is unknown.
 bool take_word(Arguments& given, const std::string& word) {
-  if (word == "-h" || word == "--help") {
+  const bool is_first = given.request.words.empty();
+  if (word == "-h" || word == "--help" || (is_first && word == "help")) {
     given.output = help_text();
-  } else if (word == "--version") {
+  } else if (word == "--version" || (is_first && word == "version")) {
     given.output = "raftkit-ctl " + std::to_string(RAFTKIT_VERSION_MAJOR) + "." +
                    std::to_string(RAFTKIT_VERSION_MINOR) + "." +
                    std::to_string(RAFTKIT_VERSION_PATCH) + "\n";
-  } else if (word == "-w" || word == "--watch") {
-    given.watches = true;
-  } else if (word == "-y" || word == "--yes") {
-    given.request.is_confirmed = true;
-  } else if (word == "--json") {
-    given.request.is_json = true;
+  } else if (bool* const flag = flag_of(given, word)) {
+    *flag = true;
   } else if (word.starts_with('-')) {
     return false;
   } else {
@@ -108,8 +125,14 @@ Result<Arguments> complete(Arguments given) {
   if (is_brief && !given.timeout_seconds) given.timeout_seconds = 30;
   if (!verb->arguments.starts_with("PATH")) return given;
   std::error_code failed;
-  words.at(1) = std::filesystem::absolute(words.at(1), failed);
+  std::string& path = words.at(1);
+  path = std::filesystem::absolute(path, failed);
   if (failed) return Error(Errc::invalid_argument, "PATH: " + failed.message());
+  path.resize(std::max<std::size_t>(path.find_last_not_of('/') + 1, 1));
+  if (std::filesystem::is_other(path, failed))
+    return Error(Errc::invalid_argument,
+                 path + " is a pipe or a device: name a file or a directory");
+  given.request.opens_files = true;
   return given;
 }
 
@@ -119,6 +142,10 @@ Result<Arguments> parse_arguments(const std::vector<std::string>& words) {
   Arguments given;
   bool has_two_groups = false;
   for (auto word = words.begin(); word != words.end(); ++word) {
+    if (*word == "--") {
+      given.request.words.insert(given.request.words.end(), std::next(word), words.end());
+      break;
+    }
     if (take_word(given, *word)) continue;
     auto [option, value] = config::cut(*word, '=');
     if (option == *word && std::next(word) != words.end()) value = *++word;

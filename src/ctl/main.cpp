@@ -1,6 +1,9 @@
 // raftkit-ctl sends its command to a running member, which does all the work, and prints the reply.
+#include <algorithm>
 #include <array>
+#include <cerrno>
 #include <chrono>
+#include <csignal>
 #include <cstdlib>
 #include <iostream>
 #include <poll.h>
@@ -12,6 +15,7 @@
 #include "base/text/escapes.hpp"
 #include "control/local_socket.hpp"
 #include "ctl/arguments.hpp"
+#include "ctl/files.hpp"
 
 namespace raftkit::ctl {
 namespace {
@@ -27,15 +31,20 @@ enum ExitStatus : std::uint8_t {
   no_answer = 4
 };
 
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): a signal handler sets it
+volatile std::sig_atomic_t caught_signal = 0;
+
 /// Shows the latest progress at most once in a second, and at least once in ten.
 class Waiting {
  public:
   explicit Waiting(const Arguments& given) : limit_(given.timeout_seconds.value_or(0)) {}
 
   void note(const std::string& progress) { latest_ = progress; }
-  /// Errors: timed_out.
+  [[nodiscard]] Clock::duration waited() const { return Clock::now() - began_; }
+  /// Errors: timed_out · stopped.
   [[nodiscard]] Result<void> go_on() {
-    const auto now = static_cast<std::uint64_t>((Clock::now() - began_) / std::chrono::seconds(1));
+    const auto now = static_cast<std::uint64_t>(waited() / std::chrono::seconds(1));
+    if (caught_signal != 0) return Error(Errc::stopped, "interrupted");
     if (limit_ > 0 && now >= limit_)
       return Error(Errc::timed_out,
                    "the time is up after " + std::to_string(now) + " s: " + latest_);
@@ -58,7 +67,17 @@ class Waiting {
   std::string shown_ = latest_;
 };
 
-Result<Reply> receive(int socket, Waiting& waiting) {
+/// A member that refuses the request may have closed the connection, but its reply says why.
+void send_record(int socket, const Bytes& record) {
+  const std::string frame = control::frame_of(record);
+  for (std::string_view rest = frame; !rest.empty() && caught_signal == 0;) {
+    const auto count = ::send(socket, rest.data(), rest.size(), MSG_NOSIGNAL);
+    if (count < 0 && errno != EINTR && errno != EAGAIN) return;
+    rest.remove_prefix(static_cast<std::size_t>(std::max<ssize_t>(count, 0)));
+  }
+}
+
+Result<Reply> receive(int socket, Waiting& waiting, Files& files) {
   std::string received;
   std::array<char, 65'536> buffer = {};
   while (true) {
@@ -66,8 +85,9 @@ Result<Reply> receive(int socket, Waiting& waiting) {
     if (!frame) return frame.error();
     if (*frame) {
       auto reply = base::decode_record<Reply>(frame->value());
-      if (!reply || reply->kind != Reply::Kind::progress) return reply;
-      waiting.note(reply->text);
+      if (!reply || reply->is_last()) return reply;
+      if (reply->file) send_record(socket, base::encode_record(files.answer(*reply->file)));
+      if (!reply->file) waiting.note(reply->text);
       continue;
     }
     if (auto in_time = waiting.go_on(); !in_time) return std::move(in_time).error();
@@ -80,21 +100,37 @@ Result<Reply> receive(int socket, Waiting& waiting) {
   }
 }
 
-Result<Reply> ask(const Arguments& given) {
+Result<Reply> exchange(const Arguments& given) {
   Waiting waiting(given);
   auto socket = control::connect_locally(given.data_directory);
   while (!socket && given.request.words.front() == "wait") {
+    // A member makes its directory at once, so the name is probably mistyped.
+    constexpr std::chrono::seconds patience{30};
+    if (socket.error() == Errc::not_found && !given.timeout_seconds && waiting.waited() > patience)
+      break;
     waiting.note(socket.error().message());
     if (auto in_time = waiting.go_on(); !in_time) return std::move(in_time).error();
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
     socket = control::connect_locally(given.data_directory);
   }
   if (!socket) return socket.error();
-  const std::string frame = control::frame_of(base::encode_record(given.request));
-  // A member that refuses the request may have closed the connection, but its reply says why.
-  (void)::send(*socket, frame.data(), frame.size(), MSG_NOSIGNAL);
-  auto reply = receive(*socket, waiting);
+  send_record(*socket, base::encode_record(given.request));
+  Files files(given.request, given.data_directory);
+  auto reply = receive(*socket, waiting, files);
   (void)::close(*socket);
+  return reply;
+}
+
+/// A signal ends the tool only after it has removed an unfinished file.
+Result<Reply> ask(const Arguments& given) {
+  if (!given.request.opens_files) return exchange(given);
+  const auto note = [](int number) { caught_signal = number; };
+  const auto on_interrupt = std::signal(SIGINT, note);
+  const auto on_terminate = std::signal(SIGTERM, note);
+  auto reply = exchange(given);
+  (void)std::signal(SIGINT, on_interrupt);
+  (void)std::signal(SIGTERM, on_terminate);
+  if (caught_signal != 0) (void)std::raise(caught_signal);
   return reply;
 }
 
@@ -113,10 +149,12 @@ ExitStatus print(const Arguments& given, const Result<Reply>& reply) {
 }
 
 ExitStatus run(Arguments given) {
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread
-  const char* usual = std::getenv("RAFTKIT_DATA_DIR");
-  if (given.data_directory.empty())
-    given.data_directory = usual == nullptr ? "default.etcd" : usual;
+  for (const char* variable : {"RAFTKIT_DATA_DIR", "ETCD_DATA_DIR"}) {
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread
+    const char* usual = std::getenv(variable);
+    if (given.data_directory.empty() && usual != nullptr) given.data_directory = usual;
+  }
+  if (given.data_directory.empty()) given.data_directory = "default.etcd";
   auto reply = ask(given);
   for (; given.watches && std::cout.good(); reply = ask(given)) {
     if (!given.request.is_json)
@@ -124,23 +162,27 @@ ExitStatus run(Arguments given) {
     print(given, reply);
     std::this_thread::sleep_for(std::chrono::seconds(1));
   }
-  if (!reply || reply->kind != Reply::Kind::question || ::isatty(STDIN_FILENO) == 0)
-    return print(given, reply);
-  std::cerr << reply->text << "\nType yes to go on: ";
-  std::string answer;
-  given.request.is_confirmed = std::getline(std::cin, answer) && answer == "yes";
-  return print(
-      given,
-      given.request.is_confirmed ? ask(given) : Reply{Reply::Kind::failed, "nothing was done"});
+  while (reply && reply->kind == Reply::Kind::question && ::isatty(STDIN_FILENO) != 0) {
+    std::cerr << (given.request.is_confirmed ? "The facts have changed. " : "") << reply->text
+              << "\nType yes to go on: ";
+    std::string answer;
+    given.request.is_confirmed = std::getline(std::cin, answer) && answer == "yes";
+    given.request.shown = reply->text;
+    reply =
+        given.request.is_confirmed ? ask(given) : Reply{Reply::Kind::failed, "nothing was done"};
+  }
+  return print(given, reply);
 }
 
 }  // namespace
 }  // namespace raftkit::ctl
 
 int main(int argc, char** argv) try {
-  const auto given =
-      raftkit::ctl::parse_arguments({std::next(argv, argc > 0 ? 1 : 0), std::next(argv, argc)});
+  const std::vector<std::string> words(std::next(argv, argc > 0 ? 1 : 0), std::next(argv, argc));
+  const auto given = raftkit::ctl::parse_arguments(words);
   if (!given) {
+    if (std::ranges::count(words, "--json") + std::ranges::count(words, "--json=true") > 0)
+      std::cout << R"({"error":)" << raftkit::base::json_string(given.error().message()) << "}\n";
     std::cerr << "raftkit-ctl: " << given.error().message() << "; see raftkit-ctl --help\n";
     return raftkit::ctl::wrong_usage;
   }

@@ -68,7 +68,7 @@ Driver::Driver(const DriverOptions& options,
                 *this}) {
   writes_.note_changes(recovered.initial.entries, recovered.initial.hard_state.commit);
   publication_.set_origin(recovered.origin);
-  publication_.hold_level(options.held_level);
+  publication_.hold_level(options.lowest_hold());
   payload_limits_.review();
   if (recovered.promise_milliseconds > options.self.settings.promise_milliseconds)
     promise_.inherit(ports.now() + recovered.promise_milliseconds * 1'000'000);

@@ -79,7 +79,12 @@ class Driver final : public DriverState,
     node_.set_priority(options_.raft.priority = priority);
   }
   void hold_level(std::optional<std::uint32_t> level) {
-    publication_.hold_level(options_.held_level = level);
+    options_.held_level = level;
+    publication_.hold_level(options_.lowest_hold());
+  }
+  void set_cluster_hold(std::optional<std::uint32_t> level) {
+    options_.cluster_hold = level;
+    publication_.hold_level(options_.lowest_hold());
   }
 
   // --- what the world reports

@@ -1,6 +1,7 @@
 // The options of a driver.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -40,11 +41,17 @@ struct DriverOptions {
   const Remedies* remedies = &kNodeRemedies;
   std::uint32_t newest_version = 0;  ///< CommandVersions::newest
   std::optional<std::uint32_t> held_level = {};
+  std::optional<std::uint32_t> cluster_hold = {};  ///< the level that a placed cluster holds
   std::uint32_t digest_version = 0;
   std::uint32_t max_repairs = 0;
   std::uint32_t tick_milliseconds = 100;
   bool withdraws_verdict = false;
   bool waits_with_verdict = false;
+
+  [[nodiscard]] std::optional<std::uint32_t> lowest_hold() const {
+    if (held_level && cluster_hold) return std::min(held_level, cluster_hold);
+    return held_level ? held_level : cluster_hold;
+  }
 };
 
 }  // namespace raftkit::driver

@@ -110,14 +110,17 @@ void Links::on_report(const PeerReport& report) {
   const auto at = links_.find(report.peer);
   if (at == links_.end()) return;
   Link& link = at->second;
+  if (report.state != PeerState::dropping && report.error.code()) link.failure = report;
   switch (report.state) {
     case PeerState::connected:
+      link.failure.reset();
       link.connection = report;
       link.carries_groups = ports_.carries_groups(report.peer);
       if (link.carries_groups) link.is_beat_due = has_output_ = true;
       break;
     case PeerState::connecting:
     case PeerState::disconnected:
+      if (link.connection || link.lost_at == 0) link.lost_at = now_;
       link.connection.reset();
       break;
     case PeerState::refused:
@@ -280,6 +283,14 @@ bool Links::takes_commit_notices(NodeId host) const {
 bool Links::is_heard(NodeId host) const {
   const Link* link = find(host);
   return link != nullptr && link->heard_since;
+}
+
+Links::Outage Links::outage_of(NodeId host) const {
+  const Link* link = find(host);
+  if (link == nullptr) return {};
+  const std::uint64_t silent = link->heard_at == 0 ? 0 : now_ - link->heard_at;
+  if (link->connection) return {silent, {}};
+  return {std::max(silent, now_ - link->lost_at), link->failure};
 }
 
 std::optional<PeerAddress> Links::foreign_caller() const {

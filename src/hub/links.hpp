@@ -95,6 +95,13 @@ class Links {
   [[nodiscard]] std::uint64_t heard_ticks(NodeId host) const;
   /// Returns the ticks since the host's last beat.
   [[nodiscard]] std::uint64_t silent_ticks(NodeId host) const;
+  struct Outage {
+    std::uint64_t ticks = 0;           ///< since the host was last connected, or heard
+    std::optional<PeerReport> report;  ///< of the last failure, unless it is connected
+  };
+  [[nodiscard]] Outage outage_of(NodeId host) const;
+  /// Returns the ticks since the start. They also pass for a group that sleeps.
+  [[nodiscard]] std::uint64_t now() const { return now_; }
 
  private:
   struct Link {
@@ -105,6 +112,8 @@ class Links {
 
     std::optional<PeerReport> connection;
     bool carries_groups = false;
+    std::optional<PeerReport> failure;  // the last one since it was connected
+    std::uint64_t lost_at = 0;
 
     std::vector<Notice> queued;
     bool is_beat_due = false;

@@ -11,8 +11,10 @@
 #include <unistd.h>
 #include <utility>
 
+#include "base/text/escapes.hpp"
 #include "inspect/inspection.hpp"
 #include "inspect/print.hpp"
+#include "placement/cluster_backup.hpp"
 
 namespace {
 
@@ -29,8 +31,8 @@ the log (segments, term, vote and entries) and the snapshots. Only --repair-tail
 For a host of many groups, the report is a summary, and the checks cover all groups.
 
   DIRECTORY        The member's --data-dir, a copy of it, or just a log or snapshot directory.
-  BACKUP           A backup file of a raftkit program, which is described and verified in full.
-                   This program does not read etcd's snapshot files.
+  BACKUP           A backup file of a raftkit program, or the directory with the backup of a
+                   cluster. It is verified in full. This program does not read etcd's snapshots.
   --wal-dir DIR    The member's --wal-dir, if it runs with that option.
   --group ID       Show this group of a host in detail. The ID is decimal.
   --verify         Also read and verify the content of snapshots. The log is always verified in
@@ -236,6 +238,51 @@ int describe_backup(const Arguments& arguments, ProgressLine& line) {
   return is_written() ? 0 : 2;
 }
 
+/// A backup that has lost its manifest must not pass as an empty data directory.
+bool is_cluster_backup(const std::string& directory) {
+  const auto names = storage::posix_disk().list(directory);
+  const auto has = [&names](const auto& is_wanted) {
+    return std::ranges::any_of(*names, is_wanted);
+  };
+  return names &&
+         !has([](const std::string& name) { return name == "member" || name == "CURRENT"; }) &&
+         has([](const std::string& name) {
+           return name == "MANIFEST" || (name.starts_with("group-") && name.ends_with(".backup"));
+         });
+}
+
+int verify_cluster_backup(const Arguments& arguments, ProgressLine& line) {
+  const inspect::InspectOptions& options = arguments.inspect;
+  if (arguments.repairs_tail || options.lists_records || options.entries || options.group)
+    refuse(options.directory + " is the backup of a cluster, which takes only --json");
+  storage::Disk& disk = storage::posix_disk();
+  const auto read = placement::Manifest::read(disk, options.directory + placement::kManifestName);
+  if (!read && read.error() == Errc::not_supported) return fail(read.error());
+  const placement::Manifest manifest = read ? *read : placement::Manifest();
+  std::vector<std::string> damages;
+  if (!read) damages.push_back(read.error().message());
+  std::uint64_t done = 0;
+  for (const auto& [group, hash] : manifest.hashes) {
+    if (options.progress) options.progress(options.directory, done++, manifest.hashes.size());
+    if (const auto sound = manifest.verify(disk, options.directory, group); !sound)
+      damages.push_back(sound.error().message());
+  }
+  line.clear();
+  std::string text;
+  for (const std::string& each : damages) {
+    if (arguments.json) text += (text.empty() ? "" : ",") + base::json_string(each);
+    if (!arguments.json) text += "damaged: " + each + "\n";
+  }
+  if (arguments.json) {
+    std::cout << R"({"groups":)" << manifest.hashes.size() << R"(,"damages":[)" << text << "]}\n";
+  } else {
+    std::cout << "the backup of a cluster with " << manifest.hashes.size() << " groups\n"
+              << (damages.empty() ? "no damage found\n" : text);
+  }
+  if (!is_written()) return 2;
+  return damages.empty() ? 0 : 1;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -248,6 +295,7 @@ int main(int argc, char** argv) {
   if (std::error_code unknown;
       std::filesystem::is_regular_file(arguments.inspect.directory, unknown))
     return describe_backup(arguments, line);
+  if (is_cluster_backup(arguments.inspect.directory)) return verify_cluster_backup(arguments, line);
   if (arguments.repairs_tail) return repair(arguments.inspect);
   const auto report = inspect::inspect(storage::posix_disk(), arguments.inspect);
   line.clear();

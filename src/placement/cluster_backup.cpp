@@ -208,13 +208,16 @@ Result<void> Manifest::verify(storage::Disk& disk,
 Result<ListedBy> back_up_cluster(Placement& cluster,
                                  const std::string& directory,
                                  const BackupOptions& options,
-                                 const std::stop_token& stop) {
+                                 const std::stop_token& stop,
+                                 ListedBy least) {
   storage::Disk& disk = options.disk == nullptr ? storage::posix_disk() : *options.disk;
   // An older list could lack a group. But without a quorum, an operator wants a backup most.
   const detail::Awaited<void> listed;
   cluster.change({}, {listed, cluster.executor()});
   const bool is_confirmed = listed.wait(stop, 10 * cluster.election_timeout()).has_value();
   if (stop.stop_requested()) return Errc::stopped;
+  if (!is_confirmed && least == ListedBy::quorum)
+    return Error(Errc::no_leader, "the list of hosts has no quorum: add --stale to go on without");
   auto done = disk.create_directories(directory);
   const auto lock = done ? disk.lock(directory + "/lock") : done.error();
   if (!lock) return lock.error();

@@ -42,6 +42,7 @@ inline constexpr const char* kUnconfirmedList =
 [[nodiscard]] Result<ListedBy> back_up_cluster(Placement& cluster,
                                                const std::string& directory,
                                                const BackupOptions& options,
-                                               const std::stop_token& stop = {});
+                                               const std::stop_token& stop = {},
+                                               ListedBy least = ListedBy::this_host);
 
 }  // namespace raftkit::placement

@@ -60,6 +60,7 @@ void HostList::apply(const ListChange& change) {
   change_hosts(*this, change);
   change_groups(*this, change);
   origin = change.origin.value_or(origin);
+  barred_level = change.barred_level.value_or(barred_level);
   is_paused = change.paused.value_or(is_paused);
   is_begun = change.begun.value_or(is_begun);
   most_replicas = std::max(most_replicas, change.most_replicas.value_or(0));
@@ -76,6 +77,11 @@ bool HostList::is_removed(GroupId group) const {
 History HostList::history_of(GroupId group) const {
   const auto found = groups.find(group);
   return found == groups.end() ? History() : found->second.history.value_or(History());
+}
+
+std::optional<std::uint32_t> HostList::held_level() const {
+  if (barred_level == 0) return std::nullopt;
+  return static_cast<std::uint32_t>(barred_level - 1);
 }
 
 std::string HostList::name_of(NodeId host) const {

@@ -73,6 +73,7 @@ struct ListChange {
   std::optional<std::size_t> most_replicas = {};
   std::optional<std::uint64_t> origin = {};
   std::vector<GroupId> removed = {};  ///< without any effect unless the list has all of them
+  std::optional<std::uint64_t> barred_level = {};
 
   static auto fields(auto& self) {
     return std::tie(self.described,
@@ -85,7 +86,8 @@ struct ListChange {
                     self.begun,
                     self.most_replicas,
                     self.origin,
-                    self.removed);
+                    self.removed,
+                    self.barred_level);
   }
 };
 
@@ -101,12 +103,14 @@ struct HostList {
   /// empty directory learns of the cluster.
   std::map<NodeId, Member> former_founders = {};
   std::uint64_t origin = 0;  ///< the cluster's random ID; 0 until all hosts run 0.7.0 or later
+  std::uint64_t barred_level = 0;  ///< the first level above the one that is held; 0 without a hold
 
   void apply(const ListChange& change);
   /// Returns whether it is or was one of the application's groups.
   [[nodiscard]] bool knows(GroupId group) const;
   [[nodiscard]] bool is_removed(GroupId group) const;
   [[nodiscard]] History history_of(GroupId group) const;
+  [[nodiscard]] std::optional<std::uint32_t> held_level() const;
   [[nodiscard]] std::string name_of(NodeId host) const;
 
   static auto fields(auto& self) {
@@ -118,7 +122,8 @@ struct HostList {
                     self.most_replicas,
                     self.departed,
                     self.former_founders,
-                    self.origin);
+                    self.origin,
+                    self.barred_level);
   }
 };
 using HostListPtr = std::shared_ptr<const HostList>;

@@ -199,6 +199,7 @@ Result<Bytes> Placement::on_poll(const Bytes& request) {
     return base::encode_record(agent_.make_report());
   polled_at_ = site_.now();
   site_.adopt(poll->list);
+  if (poll->list_version && site_.list().version >= *poll->list_version) site_.on_polled();
   site_.judge(poll->store);  // The list of a twin may have a higher version.
   has_older_hosts_ = !poll->list_version || poll->overview.has_older_hosts;
   for (const Order& order : poll->orders) {
@@ -260,6 +261,8 @@ void Placement::change(const ListChange& change, detail::Completion<Result<void>
     return done(Error(Errc::not_supported,
                       "groups can be removed only when all hosts run raftkit 0.7.0 or later"));
   }
+  if (change.barred_level.value_or(0) > 0 && has_older_hosts_)
+    return done(Error(Errc::not_supported, "a host of raftkit 0.6.0 would drop the held level"));
   const SessionClientOptions options;
   auto fetch_list = [this, options, change, done = std::move(done)](error_code failed,
                                                                     const ProposeResult&) mutable {
@@ -334,6 +337,19 @@ void Placement::publish(const Overview& overview) {
   const std::lock_guard lock(mutex_);
   shown_list_ = site_.shared_list();
   shown_ = refusal.empty() ? overview : Overview{.waiting = {std::string(refusal)}};
+}
+
+HostListPtr Placement::list() const {
+  const std::lock_guard lock(mutex_);
+  return shown_list_;
+}
+
+std::string_view Placement::refusal() const {
+  return refusal_for(site_.standing());
+}
+
+std::uint64_t Placement::kept_bytes() const {
+  return disk_.use_of(site_.catalog().groups()).kept_bytes;
 }
 
 ClusterStatus Placement::status() const {

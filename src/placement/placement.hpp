@@ -44,8 +44,15 @@ class Placement final : public runtime::HostLayer {
   /// Gives the hosts of a group's voters, with the leader first if it has one.
   void locate(GroupId group, detail::Completion<Result<std::vector<Member>>> done);
   [[nodiscard]] ClusterStatus status() const;
-  /// As Site::is_left_behind(). Only on the strand.
+  [[nodiscard]] HostListPtr list() const;
+  [[nodiscard]] const PlacementOptions& options() const { return site_.setup().options; }
+
+  // Only the strand may call these three.
   [[nodiscard]] bool is_left_behind(GroupId group) const { return site_.is_left_behind(group); }
+  /// Returns why the host serves nothing, or an empty text.
+  [[nodiscard]] std::string_view refusal() const;
+  /// Returns the free disk space below which the host is above its limit.
+  [[nodiscard]] std::uint64_t kept_bytes() const;
 
  private:
   void tick() override;

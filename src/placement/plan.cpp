@@ -215,7 +215,7 @@ void Planner::review_group(GroupId id, const Survey::Group& seen) {
     take_leaders_view(next, seen.led, survey_);
     track(id, seen, next.hosts);
   } else if (next.stage == Stage::sought) {
-    wait(id, "no listed host has a replica; call add_groups() if the group is a new one");
+    wait(id, "no listed host has a replica; run `raftkit-ctl add-group` if the group is a new one");
   } else if (next.stage == Stage::placed) {
     wait(id, "no leader has reported");
   }

@@ -42,6 +42,7 @@ Rules Site::make_rules() const {
 }
 
 void Site::start() {
+  manager_.set_cluster_hold(setup_.held_level);
   if (dynamic_cast<base::ReserveLog*>(&engine_.log()) != nullptr) engine_.hub().open_reserve();
   connect();
 }
@@ -50,6 +51,7 @@ void Site::tick() {
   ++now_;
   if (!is_informed_) ask_for_news();
   if (now_ % timeout_ticks() == 0 && origin() != catalog().origin()) store_origin(origin());
+  if (now_ % timeout_ticks() == 0) follow_held_level();
   // A lone founder has started without its volume while the others were down. Several hosts could
   // as well be a new cluster that meets a leftover of an earlier one, so they only raise the alert.
   is_contested_ = self_.is_founder && list_->hosts.size() == 1 && links().foreign_caller();
@@ -100,6 +102,23 @@ void Site::adopt(const Result<Bytes>& encoded) {
     store_origin(list->origin);
   list_ = std::make_shared<const HostList>(*std::move(list));
   connect();
+  follow_held_level();
+}
+
+/// While its replica replays the log, this host may see a list from before the hold, so only a
+/// current list ends one. A write that fails is repeated at a later tick.
+void Site::follow_held_level() {
+  const auto level = list_->held_level();
+  if (!level && !is_list_current_) return;
+  manager_.set_cluster_hold(level);
+  if (level == stored_level_ || !setup_.store_held_level || std::exchange(is_storing_level_, true))
+    return;
+  with_files([this, level] {
+    in_strand([this, level, is_stored = setup_.store_held_level(level).has_value()] {
+      is_storing_level_ = false;
+      if (is_stored) stored_level_ = level;
+    });
+  });
 }
 
 void Site::store_origin(std::uint64_t origin) {

@@ -33,6 +33,9 @@ struct Setup {
   SetAside set_aside = {};
   std::set<GroupId> removed = {};  ///< before the backup was taken
   MeasureDisk measure = {};
+  /// The replicas start before the host has a list, so it keeps a copy of the list's held level.
+  std::optional<std::uint32_t> held_level = {};
+  std::function<Result<void>(std::optional<std::uint32_t>)> store_held_level = {};  ///< may block
 };
 
 [[nodiscard]] History history_of(const driver::Driver& replica);
@@ -109,6 +112,8 @@ class Site {
   [[nodiscard]] const HostListPtr& shared_list() const { return list_; }
   /// Takes the list if it is a newer one of this cluster, and connects to its hosts.
   void adopt(const Result<Bytes>& encoded);
+  /// A coordinator has polled this host, so its list is at least as new as the coordinator's.
+  void on_polled() { is_list_current_ = true; }
   /// Adopts the list of this host's replica. `done` learns whether there was one.
   enum class Freshness : std::uint8_t { local, linearizable };
   void read_list(Freshness freshness, const std::function<void(bool)>& done);
@@ -155,6 +160,7 @@ class Site {
   void connect();
   void ask_for_news();
   void store_origin(std::uint64_t origin);
+  void follow_held_level();
   /// Returns whether it has replicas of the application, and nothing says whose they are.
   [[nodiscard]] bool has_unclaimed_data() const;
 
@@ -168,6 +174,9 @@ class Site {
   Standing standing_ = Standing::member;
   bool is_contested_ = false;
   bool is_informed_ = false;
+  std::optional<std::uint32_t> stored_level_ = setup_.held_level;
+  bool is_storing_level_ = false;
+  bool is_list_current_ = false;
   std::map<NodeId, bool> has_answered_;  // of the hosts that were asked since the start
   HostListPtr list_ = std::make_shared<const HostList>();
   std::vector<PeerAddress> linked_;

@@ -34,7 +34,8 @@ struct GroupParts {
   bool is_forced = false;  ///< as in driver::RecoverOptions
   bool may_unpack = true;  ///< false if `snapshots` is known to keep file snapshots as streams
   std::uint32_t digest_version = 0;
-  std::optional<Result<Index>> applied = {};  ///< see applied_index()
+  std::optional<Result<Index>> applied = {};       ///< see applied_index()
+  std::optional<std::uint32_t> cluster_hold = {};  ///< as in driver::DriverOptions
 
   /// Sets `kind` and the versions. Errors: state_machine_failed.
   [[nodiscard]] Result<void> ask_state_machine();

@@ -163,7 +163,7 @@ void GroupLog::write_health(const driver::HealthReport& report) {
       return say(LogLevel::error,
                  "replica_suspended",
                  "this replica has stopped serving, and its log grows; a repair replaces its data, "
-                 "so copy them first, and then repair it with SIGUSR2 or Node::repair()");
+                 "so copy them first, and then repair it with `raftkit-ctl repair`");
     case Kind::no_source:
       return say(LogLevel::error,
                  "repair_waits",
@@ -228,7 +228,7 @@ void GroupLog::write_verdict(const driver::HealthReport& report) {
         "verdict_stands",
         "an earlier run of this member found that " + report.detail +
             ". It neither serves nor votes until the others accept it. To overrule them, start it "
-            "once with --withdraw-verdict (NodeOptions::withdraw_verdict)");
+            "once with --withdraw-verdict");
   } else if (report.kind == Kind::verdict_withdrawn) {
     log(LogLevel::warn,
         "verdict_withdrawn",

@@ -80,6 +80,8 @@ class GroupManager final : private EngineListener,
   [[nodiscard]] std::vector<NodeStatus> replicas() const;
   void stop(detail::Completion<error_code> done);
   void hold_level(std::optional<std::uint32_t> level);
+  /// Sets a second hold, which no call of the application ends. Only on the strand.
+  void set_cluster_hold(std::optional<std::uint32_t> level);
   /// It is in host_drain.cpp.
   void drain(NodeId from, std::vector<Member> to, detail::Completion<Result<void>> done);
   [[nodiscard]] std::vector<GroupId> stored_groups() const;
@@ -162,6 +164,7 @@ class GroupManager final : private EngineListener,
   std::map<GroupId, FailedReplica> failed_;
   Observers observers_;
   std::optional<std::optional<std::uint32_t>> held_level_;  // once hold_level() has been called
+  std::optional<std::uint32_t> cluster_hold_;
 
   bool is_stopping_ = false;
   std::vector<GroupId> left_to_stop_;

@@ -49,6 +49,22 @@ void update_status(NodeStatus& status, const driver::Driver& driver, const RaftS
 
 }  // namespace
 
+std::uint64_t GroupStatus::now() const {
+  return group_.engine().hub().links().now();
+}
+
+void GroupStatus::note_change() {
+  const Condition seen(status_.leader.has_value(),
+                       status_.log_full,
+                       status_.stalled,
+                       status_.has_verdict,
+                       status_.differing_peers > 0,
+                       status_.relies_on_witness,
+                       status_.health,
+                       status_.membership->voters.size());
+  if (std::exchange(condition_, seen) != seen) changed_at_ = now();
+}
+
 void GroupStatus::publish() {
   const driver::Driver& driver = group_.replica().driver();
   RaftStatus& raft = group_.engine().scratch_status();
@@ -69,7 +85,12 @@ void GroupStatus::publish() {
     update_status(status_, driver, raft);
   }
   if (status_.relies_on_witness != relied_on_witness) group_.log().write_reliance(status_);
+  if (status_.applied >= goal_) {
+    goal_ = std::max(status_.commit, status_.leader_commit);
+    goal_set_at_ = now();
+  }
   if (!std::exchange(has_news_, false)) return;
+  note_change();
   observers_.notify(status_);
   if (EngineListener* host = group_.engine().listener()) host->on_status(status_);
 }

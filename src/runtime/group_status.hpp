@@ -3,6 +3,8 @@
 
 #include <memory>
 #include <mutex>
+#include <optional>
+#include <tuple>
 
 #include "runtime/observers.hpp"
 
@@ -22,6 +24,12 @@ class GroupStatus {
 
   /// Only the strand writes the status, so it needs no mutex to read it.
   [[nodiscard]] const NodeStatus& latest() const { return status_; }
+  /// Returns for how long the replica has had the same faults and voters, and a leader or none.
+  [[nodiscard]] std::uint64_t unchanged_ticks() const { return now() - changed_at_; }
+  /// Returns for how long it has known of a committed entry that it has not applied.
+  [[nodiscard]] std::uint64_t behind_ticks() const {
+    return status_.applied < goal_ ? now() - goal_set_at_ : 0;
+  }
   /// Any thread.
   [[nodiscard]] NodeStatus copy() const {
     const std::lock_guard lock(mutex_);
@@ -29,11 +37,20 @@ class GroupStatus {
   }
 
  private:
+  using Condition = std::tuple<bool, bool, bool, bool, bool, bool, ReplicaHealth, std::size_t>;
+
+  [[nodiscard]] std::uint64_t now() const;
+  void note_change();
+
   Group& group_;
   mutable std::mutex mutex_;  // guards status_
   NodeStatus status_;
   Observers observers_;
   bool has_news_ = false;
+  std::optional<Condition> condition_;
+  std::uint64_t changed_at_ = 0;
+  Index goal_;
+  std::uint64_t goal_set_at_ = 0;
 };
 
 }  // namespace raftkit::runtime

@@ -191,6 +191,14 @@ void GroupManager::hold_level(std::optional<std::uint32_t> level) {
   });
 }
 
+void GroupManager::set_cluster_hold(std::optional<std::uint32_t> level) {
+  if (std::exchange(cluster_hold_, level) == level) return;
+  for (const auto& group : engine_->groups()) {
+    if (group->id() != kHostListGroup)
+      group->ask([level](driver::Driver& own) { own.set_cluster_hold(level); });
+  }
+}
+
 void GroupManager::on_tick() {
   if (owner_) owner_->tick();
   if (layer_ != nullptr) {

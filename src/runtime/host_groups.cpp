@@ -276,6 +276,7 @@ void GroupManager::run(Start& start) {
   // On a host, the voter with the highest rank campaigns at once.
   start.options.node.shorten_first_wait = false;
   if (held_level_) start.options.node.held_level = *held_level_;
+  if (start.group != kHostListGroup) start.parts.cluster_hold = cluster_hold_;
   auto group = Group::create(engine_,
                              start.group,
                              std::move(start.options.node),

@@ -65,8 +65,11 @@ void warn_of(const Validity& validity, Standing standing, LogSink& log) {
 Standing Validity::standing(WallTime now) const {
   if (now < from) return Standing::not_yet_valid;
   if (now > until) return Standing::expired;
-  return until - now <= std::min(kWarningPeriod, (until - from) / 4) ? Standing::expires_soon
-                                                                     : Standing::valid;
+  return now >= warns_from() ? Standing::expires_soon : Standing::valid;
+}
+
+WallTime Validity::warns_from() const {
+  return until - std::min(kWarningPeriod, (until - from) / 4);
 }
 
 Validity validity_of(const X509& certificate, CertificateRole role, std::string file) {

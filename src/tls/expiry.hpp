@@ -26,6 +26,7 @@ struct Validity {
 
   /// A certificate expires soon in its last 30 days, but not before the last quarter of its life:
   /// tools that renew short-lived certificates do so earlier than that.
+  [[nodiscard]] WallTime warns_from() const;
   [[nodiscard]] Standing standing(WallTime now) const;
   [[nodiscard]] bool includes(WallTime now) const { return from <= now && now <= until; }
 };

@@ -73,10 +73,11 @@ def the_status_works_beside_a_frozen_member_and_too_many_commands(machines: Mach
     until(lambda: fetch(machines.page("m1") + "/readyz")[0] == 503, "m1 is not ready")
     assert fetch(machines.page("m1") + "/livez")[0] == 200
     waiting = [connect(socket_name(machines), b"\x06\0\0\0\x0a\x04wait") for _ in range(8)]
-    assert "8 commands are running" in machines.ctl("m1", "release-level").stderr
-    assert "! m2 " in machines.ctl("m1").stdout
+    assert "8 commands of this kind" in machines.ctl("m1", "wait").stderr
+    assert machines.ctl("m1", "release-level").returncode == 0
+    assert "! m2" in (shown := machines.ctl("m1")).stdout, shown
     waiting.pop().close()
-    until(lambda: machines.ctl("m1", "release-level").returncode == 0, "a client that leaves frees its place")
+    until(lambda: machines.ctl("m1", "wait", "--timeout=1").returncode == 4, "a client that leaves frees its place")
     machines.process("m1").terminate()
     assert machines.process("m1").wait(PATIENCE) == 0
     machines.process("m2").send_signal(signal.SIGCONT)
@@ -95,6 +96,8 @@ def a_member_without_its_socket_serves_the_page_over_tls(machines: Machines) -> 
     client.load_cert_chain(certificate, key)
     until(lambda: "raftkit_raft_has_leader 1" in fetch(page + "/metrics", client)[1], "m1 has a leader")
     assert "raftkit-ctl cannot reach this member" in machines.log(1)
+    occupant.close()
+    until(lambda: machines.ctl("m1").returncode == 0, "m1 takes the name when it is free")
 
 
 def main() -> None:

@@ -432,6 +432,7 @@ raftkit::LaunchOptions common_launch_options(const ServerOptions& options,
     // The others would bypass kvstore's member IDs, its feature level or its backup format.
     for (const char* safe : {"status",
                              "wait",
+                             "may-stop",
                              "groups",
                              "members",
                              "events",

@@ -22,6 +22,29 @@ void append_byte(std::string& line, char character) {
   }
 }
 
+/// Terminals also act on the C1 controls, and on the characters that reverse the order of text.
+bool is_unprintable(char32_t number) {
+  return (number >= 0x80 && number <= 0x9f) || (number >= 0x202a && number <= 0x202e) ||
+         (number >= 0x2066 && number <= 0x2069);
+}
+
+void append_text(std::string& line, std::string_view text, bool is_quoted) {
+  constexpr std::string_view digits = "0123456789abcdef";
+  while (!text.empty()) {
+    const std::string_view character = take_character(text);
+    if (character.size() == 1) {
+      if (is_quoted && (character == "\"" || character == "\\")) line += '\\';
+      append_byte(line, character.front());
+    } else if (const char32_t number = first_character(character); is_unprintable(number)) {
+      line += "\\u";
+      for (const unsigned shift : {12U, 8U, 4U, 0U})
+        line += digits[(number >> shift) & 0xfU];
+    } else {
+      line += character;
+    }
+  }
+}
+
 }  // namespace
 
 bool is_control(char character) {
@@ -29,16 +52,12 @@ bool is_control(char character) {
 }
 
 void append_escaped(std::string& line, std::string_view text) {
-  for (const char character : text)
-    append_byte(line, character);
+  append_text(line, text, false);
 }
 
 void append_quoted(std::string& line, std::string_view text) {
   line += '"';
-  for (const char character : text) {
-    if (character == '"' || character == '\\') line += '\\';
-    append_byte(line, character);
-  }
+  append_text(line, text, true);
   line += '"';
 }
 

@@ -50,13 +50,12 @@ inline constexpr Remedies kNodeRemedies{
     "directory. Keep this one until it has caught up",
     nullptr};
 inline constexpr const char* kReplaceReplica =
-    "if another member has the data, remove this replica from its group, erase it with "
-    "Host::async_erase_group(), and add this host to the group again";
+    "if another member has the data, replace this replica with `raftkit-ctl remove`, `erase` and "
+    "`add-replica`";
 inline constexpr Remedies kHostRemedies{
     kReplaceReplica,
     kReplaceReplica,
-    " was removed from its group. If the group still works, erase it with "
-    "Host::async_erase_group()",
+    " was removed from its group. If the group still works, erase it with `raftkit-ctl erase`",
     " was added as a witness, but was started as a data member. Start the group with "
     "self.is_witness"};
 

@@ -180,9 +180,9 @@ TEST_CASE("A host refuses the flags that concern a single group before it writes
     change(options.member);
     check_refused(hosts.try_start(0, options), Errc::invalid_option, words);
   };
-  refuses([](auto& flags) { flags.force_new_cluster = true; }, "GroupOptions::force_new_group");
-  refuses([](auto& flags) { flags.initial_backup = "file"; }, "GroupOptions::seed");
-  refuses([](auto& flags) { flags.backup_file = "file"; }, "async_backup()");
+  refuses([](auto& flags) { flags.force_new_cluster = true; }, "raftkit-ctl recover");
+  refuses([](auto& flags) { flags.initial_backup = "file"; }, "raftkit-ctl restore");
+  refuses([](auto& flags) { flags.backup_file = "file"; }, "raftkit-ctl backup");
   refuses([](auto& flags) { flags.log_storage = config::LogStorageKind::leveldb; },
           "use --log-storage wal");
   CHECK_FALSE(std::filesystem::exists(hosts.directory(0)));

@@ -2,9 +2,9 @@
 #include <unistd.h>
 
 #include "base/records.hpp"
-#include "control/cluster_view.hpp"
 #include "control/local_socket.hpp"
 #include "control/protocol.hpp"
+#include "control/stakes.hpp"
 #include "support/temporary_directory.hpp"
 #include "unit/service/services.hpp"
 
@@ -15,11 +15,12 @@ using Catch::Contains;
 /// Sends a confirmed command for group 0, and returns all bytes of the replies.
 std::string ctl(const Services& services,
                 std::size_t member,
-                const std::vector<std::string>& words) {
+                const std::vector<std::string>& words,
+                bool discards_data = false) {
   const auto socket = control::connect_locally(services.member(member).member.data_dir);
   if (!socket) return socket.error().message();
-  const std::string frame =
-      control::frame_of(base::encode_record(control::Request{words, GroupId{0}, false, true}));
+  const std::string frame = control::frame_of(base::encode_record(control::Request{
+      .words = words, .group = GroupId{0}, .is_confirmed = true, .discards_data = discards_data}));
   CHECK(::write(*socket, frame.data(), frame.size()) > 0);
   std::string replies;
   for (char next = 0; ::read(*socket, &next, 1) == 1;)
@@ -70,7 +71,7 @@ std::string obstacle_to_recovery(std::uint64_t voters,
   }
   control::ClusterView view{NodeId{1}, true};
   view.take(std::move(reports));
-  return message_of(view.check_survivor({}));
+  return message_of(check_survivor(view, {}, view.self));
 }
 
 TEST_CASE("Only the sound survivor with the newest log may recover a group without a quorum") {
@@ -111,7 +112,7 @@ TEST_CASE("The list is founded again only if no host can still have a replica of
 
   view.take({{NodeId{1}, own}, {NodeId{2}, other}});
 
-  const Result<void> verdict = view.check_survivor(kHostListGroup);
+  const Result<void> verdict = check_survivor(view, kHostListGroup, view.self);
   CHECK(verdict.has_value() == obstacle.empty());
   CHECK_THAT(message_of(verdict), Contains(obstacle));
 }
@@ -134,7 +135,7 @@ TEST_CASE("Two leaders of one group are a problem, unless one is only late") {
 
   view.take(std::move(reports));
 
-  CHECK(view.problems.empty() == shares_member);
+  CHECK(view.has(control::Code::two_histories) == !shares_member);
 }
 
 TEST_CASE("The tool restores, restarts and moves a group on hosts without placement") {
@@ -146,7 +147,8 @@ TEST_CASE("The tool restores, restarts and moves a group on hosts without placem
   const std::string name = first.self().name;
 
   CHECK_THAT(ctl(services, 0, {"backup", root / "saved"}), Contains("has the state"));
-  CHECK_THAT(ctl(services, 0, {"erase"}), Contains("is erased"));
+  CHECK_THAT(ctl(services, 0, {"erase"}), Contains("would lose the newest data"));
+  CHECK_THAT(ctl(services, 0, {"erase"}, true), Contains("is erased"));
   CHECK_THAT(ctl(services, 0, {"restore", root / "saved", "1", name}), Contains("is restored"));
   must(first.stop());
   CHECK_THAT(ctl(services, 0, {"restart"}), Contains("runs."));

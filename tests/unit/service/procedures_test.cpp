@@ -143,7 +143,7 @@ TEST_CASE("A replica that differs or is damaged gets the state of another one") 
   if (GENERATE(false, true)) {
     CHECK(must(members[0].compare()).differing == std::vector{members[2].self().id});
     wait_until([&] { return must(members[2].status()).health == ReplicaHealth::suspended; });
-    CHECK_THAT(message_of(members[2].read_index()), Catch::Contains("repair()"));
+    CHECK_THAT(message_of(members[2].read_index()), Catch::Contains("is suspended"));
     must(members[2].repair());
   } else {
     must(members[2].repair_damage("a wrong checksum"));

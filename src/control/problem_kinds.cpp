@@ -1,0 +1,84 @@
+// The names, severities and usual words of the problems.
+#include <array>
+
+#include "control/problems.hpp"
+
+namespace raftkit::control {
+
+namespace {
+
+using enum Severity;
+
+// clang-format off
+constexpr auto kKinds = std::to_array<Kind>({
+    {"none", warning, "", ""},
+    {"other", degraded, "", "Its host's log has the reason."},
+    {"no_replica", critical, "no host that answers has a replica", "Start a host that has one."},
+    {"no_quorum", critical, "most voters are missing, so no call can succeed", "Start them, or mend the connections to them."},
+    {"no_leader", critical, "no leader is elected", "If that lasts, mend the other problems."},
+    {"two_histories", critical, "members with another history run too, and may take writes", "Stop the members of the wrong history."},
+    {"host_failed", critical, "the host has failed", "Remove the cause, and start the host again."},
+    {"host_refused", critical, "", "Until then, the host serves no call."},
+    {"certificate_expired", critical, "", "Replace the file. The member reads it again without a restart."},
+    {"host_unreachable", degraded, "", "Start it, or mend the connection to it."},
+    {"host_silent", degraded, "it is connected, but does not answer", "Check whether it hangs, or runs a release before 0.6.0."},
+    {"link_down", degraded, "", "Check the network and the certificates between these two."},
+    {"not_a_member", degraded, "it was removed or has not joined yet", "Ask another member about the cluster."},
+    {"too_few_replicas", degraded, "", "The placement adds them when a host can take them."},
+    {"disk_full", degraded, "the disk is full", "Free some disk space."},
+    {"replica_failed", degraded, "the replica has failed", "Remove the cause, and start the member again."},
+    {"replica_stopped", degraded, "the replica does not run", "The program has not started it yet, or has stopped it."},
+    {"replica_missing", degraded, "the host has no replica, although it is a voter", "If that lasts, replace the member."},
+    {"replica_suspended", degraded, "the replica is suspended, because its state is damaged or differs", "Bring a sound replica back."},
+    {"replica_repairing", degraded, "the replica is damaged, and fetches the state of another one", "Keep a sound replica running."},
+    {"replicas_differ", critical, "the replicas differ, and no majority agrees", "Decide which replica is right, and repair the others from it."},
+    {"replica_has_verdict", degraded, "the replica waits until the others lift its verdict", "Its log has the reason."},
+    {"replica_stalled", degraded, "the disk or the state machine is stalled", "Check both."},
+    {"replica_lags", degraded, "the replica is catching up", "Stop no other member until it has caught up."},
+    {"replica_left_behind", degraded, "a recovery has left the replica behind, so it serves no call", "Its host sets it aside while the group runs elsewhere, or logs why it cannot."},
+    {"relies_on_witness", degraded, "the leader commits with a witness", "Bring the other data members back."},
+    {"replica_outside", warning, "the replica is no member of its group", "Its host erases it when the group has confirmed that."},
+    {"disk_low", warning, "", "Free some disk space, or enlarge the disk."},
+    {"log_held", warning, "", "Bring that replica back to work, so that it can take a snapshot."},
+    {"certificate_expires", warning, "", "Replace the file. The member reads it again without a restart."},
+});
+// clang-format on
+static_assert(kKinds.size() == static_cast<std::size_t>(Code::certificate_expires) + 1);
+
+}  // namespace
+
+std::span<const Kind> all_kinds() {
+  return std::span(kKinds).subspan(1);
+}
+
+const Kind& kind_of(Code code) {
+  const auto place = static_cast<std::size_t>(code);
+  return kKinds.at(place < kKinds.size() ? place : static_cast<std::size_t>(Code::other));
+}
+
+std::string name_of(Severity severity) {
+  return std::array{"critical", "degraded", "warning"}.at(static_cast<std::size_t>(severity));
+}
+
+Code fault_of(const NodeStatus& status) {
+  if (status.failure)
+    return *status.failure == Errc::removed ? Code::replica_stopped : Code::replica_failed;
+  if (status.history_contested) return Code::two_histories;
+  if (status.has_verdict) return Code::replica_has_verdict;
+  if (status.log_full) return Code::disk_full;
+  if (status.health == ReplicaHealth::suspended) return Code::replica_suspended;
+  if (status.health == ReplicaHealth::repairing) return Code::replica_repairing;
+  if (status.comparison && status.comparison->is_disputed()) return Code::replicas_differ;
+  if (status.stalled) return Code::replica_stalled;
+  if (status.differing_peers > 0) return Code::two_histories;
+  return status.relies_on_witness ? Code::relies_on_witness : Code::none;
+}
+
+std::string describe_seconds(std::uint64_t seconds) {
+  if (seconds < 120) return std::to_string(seconds) + " s";
+  if (seconds < 7'200) return std::to_string(seconds / 60) + " min";
+  return seconds < 172'800 ? std::to_string(seconds / 3'600) + " h"
+                           : std::to_string(seconds / 86'400) + " days";
+}
+
+}  // namespace raftkit::control

@@ -1,0 +1,140 @@
+#include "control/report.hpp"
+
+#include "base/text/text.hpp"
+#include "control/cluster_view.hpp"
+
+namespace raftkit::control {
+
+namespace {
+
+std::uint64_t seconds_in(const runtime::Engine& engine, std::uint64_t ticks) {
+  return ticks * static_cast<std::uint64_t>(engine.options().heartbeat_interval.count()) / 1'000;
+}
+
+ReplicaReport replica_report(const NodeStatus& status) {
+  const Membership& members = *status.membership;
+  const bool is_sound = !status.failure && status.health == ReplicaHealth::sound;
+  ReplicaReport report{.id = status.id,
+                       .problem = {},
+                       .is_sound = is_sound && !members.is_witness(status.id),
+                       .is_ready = is_sound && status.published && status.leader &&
+                                   !status.history_contested && !status.has_verdict,
+                       .leader = status.leader.value_or(NodeId()),
+                       .term = status.term,
+                       .first = status.first,
+                       .last = {status.last_term, status.last},
+                       .commit = status.commit,
+                       .applied = status.applied,
+                       .level = members.level,
+                       .code = fault_of(status)};
+  for (const Member& each : members.members) {
+    MemberReport& member = report.members.emplace_back(
+        MemberReport{each.id, each.host_id(), members.is_voter(each.id), each.is_witness});
+    member.has_run = each.store != StoreId{0};
+    for (const FollowerProgress& follower : status.followers) {
+      if (follower.node != each.id) continue;
+      member.is_connected = follower.connected;
+      member.match = follower.match;
+      if (follower.problem) member.problem = driver::code_of(follower.problem);
+    }
+  }
+  return report;
+}
+
+void add_replica(HostReport& report, runtime::Group& group, const placement::Placement* cluster) {
+  const NodeStatus& status = group.status().latest();
+  ReplicaReport& own = report.replicas[group.id()] = replica_report(status);
+  const hub::HostedReplica* hosted = group.replica().hosted();
+  if (own.code == Code::none && hosted != nullptr && !hosted->works(status.id)) {
+    own.code = Code::replica_stalled;
+    own.problem = "the replica cannot write, or cannot catch up";
+  }
+  if (cluster != nullptr && cluster->is_left_behind(group.id())) {
+    own.is_left_behind = true;
+    own.leader = {};
+    own.code = Code::replica_left_behind;
+    own.problem.clear();
+  }
+  if (own.problem.empty()) own.problem = kind_of(own.code).text;
+  if (status.failure) own.problem += ": " + status.failure->message();
+  own.unchanged_seconds = seconds_in(group.engine(), group.status().unchanged_ticks());
+  own.behind_seconds = seconds_in(group.engine(), group.status().behind_ticks());
+  report.has_failed = status.failure.has_value();
+  if (group.id() != kHostListGroup && !report.details.held_level)
+    report.details.held_level = group.replica().driver().options().lowest_hold();
+  for (const Member& each : status.membership->members) {
+    if (Member& known = report.hosts[each.host_id()]; known.name.empty())
+      known = {each.host_id(), each.name, each.peer_urls};
+  }
+}
+
+void add_host(HostReport& report, runtime::GroupManager& host) {
+  const HostStatus status = host.status();
+  std::vector<Finding>& findings = report.details.findings;
+  report.log_bytes = status.log_bytes;
+  report.has_failed = status.failure.has_value();
+  report.details.owns_replicas = host.owns_replicas();
+  if (status.failure)
+    findings.push_back({Code::host_failed, "the host has failed: " + status.failure->message()});
+  if (!status.holding_log.empty())
+    findings.push_back(
+        {Code::log_held, describe(status.holding_log) + " keeps the log above its limit"});
+  const auto add_idle = [&report](GroupId group, NodeId member, Code code, const std::string& why) {
+    report.replicas[group] = {
+        .id = member, .problem = std::string(kind_of(code).text) + why, .code = code};
+  };
+  for (const FailedReplica& each : status.failed)
+    add_idle(each.group, each.member, Code::replica_failed, ": " + each.error.message());
+  const hub::Catalog& catalog = host.engine().hub().catalog();
+  for (const GroupId group : catalog.groups()) {
+    if (!report.replicas.contains(group))
+      add_idle(group, catalog.member_of(group).value(), Code::replica_stopped, "");
+  }
+}
+
+LinkReport link_report(runtime::Engine& engine, NodeId other) {
+  if (engine.host_requests().can_reach(other)) return {};
+  const hub::Links::Outage outage = engine.hub().links().outage_of(other);
+  LinkReport link{"it sends nothing", seconds_in(engine, outage.ticks)};
+  if (!outage.report) return link;
+  const Error& error = outage.report->error;
+  link.error = error.message();
+  // TLS fails as malformed. After member_mismatch, a stranger has the member's address.
+  link.is_refused = error == Errc::malformed ||
+                    (outage.report->by == PeerReport::By::peer && error != Errc::member_mismatch);
+  return link;
+}
+
+}  // namespace
+
+HostReport report_of(runtime::Engine& engine,
+                     runtime::GroupManager* host,
+                     const placement::Placement* cluster) {
+  HostReport report;
+  std::vector<Finding>& findings = report.details.findings;
+  if (cluster != nullptr) {
+    report.details.held_level = cluster->list()->held_level();
+    if (const std::string_view why = cluster->refusal(); !why.empty())
+      findings.push_back({Code::host_refused, std::string(why)});
+  }
+  for (const auto& group : engine.groups()) {
+    if (group->status().latest().membership != nullptr) add_replica(report, *group, cluster);
+  }
+  for (const NodeId other : engine.hub().links().hosts()) {
+    if (cluster != nullptr || report.hosts.contains(other))
+      report.details.links[other] = link_report(engine, other);
+  }
+  if (const auto foreign = engine.hub().links().foreign_caller()) {
+    findings.push_back(
+        {Code::two_histories,
+         "the host at " + config::join(foreign->peer_urls) +
+             " belongs to another cluster that was founded with the same options",
+         {},
+         "Stop the hosts of the wrong cluster, and start them with empty data directories."});
+  }
+  if (host != nullptr) add_host(report, *host);
+  if (!findings.empty()) report.problem = findings.front().text;
+  return report;
+}
+
+}  // namespace raftkit::control

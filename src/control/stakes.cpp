@@ -1,0 +1,145 @@
+#include "control/stakes.hpp"
+
+#include <algorithm>
+
+#include "base/text/text.hpp"
+
+namespace raftkit::control {
+
+namespace {
+
+Error refusal(const std::string& why) {
+  return {Errc::invalid_argument, why};
+}
+
+struct Remains {
+  std::size_t voters = 0;
+  std::size_t running = 0;           ///< They can vote.
+  std::vector<std::string> working;  ///< They are also sound, and have caught up.
+  std::size_t copies = 0;            ///< of the newest data
+
+  [[nodiscard]] bool can_vote() const { return 2 * running > voters; }
+  [[nodiscard]] bool can_work() const { return 2 * working.size() > voters; }
+};
+
+/// Without a leader, nobody knows what is committed, so only the longest logs are sure to have it.
+std::size_t count_longest_logs(const GroupView& group, const std::set<NodeId>& gone) {
+  EntryId longest;
+  for (const auto& [host, own] : group.replicas)
+    longest = own.is_sound ? std::max(longest, own.last) : longest;
+  return static_cast<std::size_t>(std::ranges::count_if(group.replicas, [&](const auto& each) {
+    return each.second.is_sound && each.second.last == longest && !gone.contains(each.first);
+  }));
+}
+
+Remains remains_of(const ClusterView& view,
+                   const GroupView& group,
+                   Step step,
+                   const std::set<NodeId>& hosts) {
+  Remains left;
+  const std::set<NodeId> gone = step == Step::add_voter ? std::set<NodeId>() : hosts;
+  std::set<NodeId> newcomers = step == Step::add_voter ? hosts : std::set<NodeId>();
+  for (const MemberReport& member : group.newest.members) {
+    const bool is_voter = newcomers.erase(member.host) > 0 || member.is_voter;
+    if (!is_voter || (step == Step::remove && gone.contains(member.host))) continue;
+    ++left.voters;
+    if (gone.contains(member.host) || !view.runs(group, member)) continue;
+    ++left.running;
+    if (view.works(group, member)) left.working.push_back(view.name_of(member.host));
+    const ReplicaReport* own = group.report_of(member);
+    const bool has_data = own == nullptr ? member.match >= group.goal && !member.is_witness
+                                         : own->is_sound && own->last.index >= group.goal;
+    if (has_data) ++left.copies;
+  }
+  // A host starts a new witness when the leader invites it. A single member needs an operator.
+  for (const NodeId host : newcomers) {
+    ++left.voters;
+    if (!view.has_hosts || (view.hosts.contains(host) && !view.hosts.at(host).is_reached)) continue;
+    ++left.running;
+    left.working.push_back(view.name_of(host));
+  }
+  if (group.leader == NodeId{0}) left.copies = count_longest_logs(group, gone);
+  std::ranges::sort(left.working);
+  return left;
+}
+
+/// A host that answers may know a newer history, and one that refuses a handshake is not dead.
+Result<void> check_is_known(const ClusterView& view, NodeId id) {
+  const HostView& host = view.hosts.at(id);
+  if (host.state == HostView::State::up) return {};
+  if (host.is_reached)
+    return refusal(view.name_of(id) +
+                   " is still connected to a member, but does not report here: stop it, or try "
+                   "again when the connection has ended");
+  if (host.refusal() == nullptr) return {};
+  return refusal("a process runs at the address of " + view.name_of(id) +
+                 ", but the handshake fails (" + host.refusal()->error +
+                 "). Mend that. If that member was recovered, join it with an empty directory. If "
+                 "the process has none of the data, stop it first");
+}
+
+}  // namespace
+
+Result<std::string> weigh(const ClusterView& view,
+                          GroupId id,
+                          Step step,
+                          const std::set<NodeId>& hosts) {
+  const GroupView& group = view.groups.at(id);
+  const std::string name = view.has_hosts ? describe({id}) : "the cluster";
+  const Remains now = remains_of(view, group, step, {});
+  const Remains left = remains_of(view, group, step, hosts);
+  const std::string facts =
+      "Voters that remain: " + std::to_string(left.voters) +
+      ". Of those, these work: " + (left.working.empty() ? "none" : config::join(left.working)) +
+      ". Sound copies of the newest data: " + std::to_string(left.copies) + ".";
+  if ((step == Step::remove || step == Step::add_voter) && !now.can_vote())
+    return refusal(name + " has no quorum, so its members cannot change. See `raftkit-ctl status`");
+  if (step != Step::stop && left.copies == 0 && now.copies > 0)
+    return refusal(name + " would lose the newest data that can be reached. " + facts);
+  const bool is_needed = step == Step::stop && left.running < now.running && !left.can_work();
+  if (is_needed || (now.can_vote() && !left.can_vote()) || (now.can_work() && !left.can_work()))
+    return refusal(name + " would have no working quorum. " + facts);
+  return facts;
+}
+
+Result<void> check_survivor(const ClusterView& view, GroupId id, NodeId host) {
+  const GroupView& lost = view.groups.at(id);
+  // Any host can found the list again, but none may still have a replica of it.
+  const bool founds_list = id == kHostListGroup && lost.replicas.empty();
+  if (lost.leader != NodeId{0} && view.has_quorum(lost))
+    return refusal("the group has a leader, and needs no recovery");
+  for (const auto& [other, seen] : view.hosts) {
+    if (!founds_list && std::ranges::count(lost.newest.members, other, &MemberReport::host) == 0)
+      continue;
+    if (auto known = check_is_known(view, other); !known) return known;
+  }
+  if (founds_list) return {};
+  if (view.has_quorum(lost)) return refusal("the group has a quorum, and needs no recovery");
+  const auto own = lost.replicas.find(host);
+  if (own == lost.replicas.end() || !own->second.is_sound)
+    return refusal("there is no sound copy of the data here: run this on another survivor");
+  if (std::ranges::count(own->second.members, host, &MemberReport::host) == 0)
+    return refusal("this member was removed");
+  for (const auto& [other, replica] : lost.replicas) {
+    if (replica.is_sound && replica.last > own->second.last)
+      return refusal(view.name_of(other) + " has a newer log: run this there");
+  }
+  return {};
+}
+
+/// The hosts of one restore start one after the other, so each may meet the others' new replicas.
+/// Those list this host as a founder that has never run.
+Result<void> check_restore(const ClusterView& view, GroupId id) {
+  const auto awaits_self = [&view](const MemberReport& each) {
+    return each.host == view.self && !each.has_run;
+  };
+  for (const auto& [host, other] : view.groups.at(id).replicas) {
+    if (host == view.self || !other.is_sound || std::ranges::any_of(other.members, awaits_self))
+      continue;
+    return refusal(view.name_of(host) + " has a sound replica up to entry " +
+                   to_string(other.last.index) + ", which may be newer than the backup.");
+  }
+  return {};
+}
+
+}  // namespace raftkit::control

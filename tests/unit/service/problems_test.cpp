@@ -1,0 +1,171 @@
+// The problems that follow from the hosts' reports, and what remains after a dangerous command.
+#include "control/show.hpp"
+#include "control/stakes.hpp"
+#include "unit/service/services.hpp"
+
+namespace raftkit::test::diagnosed {
+
+using Catch::Contains;
+using control::ClusterView;
+using control::Code;
+using control::Step;
+
+constexpr NodeId kOne{1};
+constexpr NodeId kTwo{2};
+constexpr NodeId kThree{3};
+
+/// The reports of single members m1, m2, ... that are healthy, with m1 as their leader.
+struct Members {
+  explicit Members(std::uint64_t count) {
+    control::HostReport report;
+    control::ReplicaReport& own = report.replicas[{}] = {.id = {},
+                                                         .problem = {},
+                                                         .is_sound = true,
+                                                         .is_ready = true,
+                                                         .leader = kOne,
+                                                         .term = Term{2},
+                                                         .last = {Term{2}, Index{9}},
+                                                         .commit = Index{9},
+                                                         .applied = Index{9}};
+    for (NodeId id{1}; id.value <= count; ++id.value) {
+      own.members.push_back({id, id, true});
+      report.hosts[id] = {id, "m" + std::to_string(id.value)};
+    }
+    for (own.id = kOne; own.id.value <= count; ++own.id.value)
+      reports.emplace(own.id, report);
+  }
+
+  control::ReplicaReport& replica(NodeId id) { return reports.at(id)->replicas[{}]; }
+  void cut(NodeId from, NodeId to, bool is_refused = false) {
+    reports.at(from)->details.links[to] = {
+        is_refused ? "bad certificate" : "no route", 7, is_refused};
+  }
+  void kill(NodeId id, bool is_refused = false) {
+    reports.at(id) = Errc::peer_unreachable;
+    for (auto& [other, report] : reports) {
+      if (report) cut(other, id, is_refused);
+    }
+  }
+  void lose_leader() {
+    for (auto& [id, report] : reports) {
+      if (report) replica(id).leader = {};
+    }
+  }
+  [[nodiscard]] ClusterView view(const ClusterView* earlier = nullptr) const {
+    ClusterView seen{kOne, false};
+    seen.take(ClusterView::Reports(reports), earlier);
+    return seen;
+  }
+  [[nodiscard]] std::string refusal(Step step, const std::set<NodeId>& hosts) const {
+    return message_of(weigh(view(), {}, step, hosts));
+  }
+
+  ClusterView::Reports reports;
+};
+
+TEST_CASE("A dead member is a problem with its age, and its unknown figures are not shown as 0") {
+  Members members(3);
+  CHECK(members.view().problems.empty());
+  members.kill(kTwo);
+
+  const ClusterView view = members.view();
+
+  REQUIRE(view.problems.size() == 1);
+  CHECK(view.problems[0].text == "m2 is unreachable from m1 (no route) and 1 more.");
+  CHECK(view.problems[0].seconds == 7);
+  CHECK(view.problems[0].remedy.command == "remove m2");
+  CHECK_THAT(status_json(view), Contains(R"("state":"down","term":null,"last":null,"lag":null)"));
+}
+
+TEST_CASE("A member that another one reaches is not called dead, and no removal is advised") {
+  Members members(3);
+  members.kill(kTwo);
+  members.reports.at(kThree)->details.links[kTwo] = {};
+
+  const ClusterView view = members.view();
+
+  CHECK(view.has(Code::link_down));
+  CHECK_FALSE(view.has(Code::host_unreachable));
+  CHECK_THAT(status_text(view), Contains("m1 cannot reach m2 (no route)") && !Contains("remove"));
+}
+
+TEST_CASE("A member that falls silent during the survey is not left out") {
+  Members members(2);
+  members.reports.at(kOne)->details.links[kTwo] = {};
+  members.reports.at(kTwo) = Errc::peer_unreachable;
+
+  CHECK(members.view().has(Code::host_unreachable));
+}
+
+TEST_CASE("A recovery is advised and accepted only if no handshake is refused") {
+  const bool is_refused = GENERATE(false, true);
+  Members members(3);
+  members.kill(kTwo, is_refused);
+  members.kill(kThree);
+  members.lose_leader();
+
+  const ClusterView view = members.view();
+
+  CHECK(view.problems.at(0).code == Code::no_quorum);
+  CHECK(view.problems.at(0).remedy.command == (is_refused ? "" : "recover"));
+  CHECK(check_survivor(view, {}, kOne).has_value() == !is_refused);
+  CHECK_THAT(status_text(view), !Contains("remove"));
+}
+
+TEST_CASE("A follower lags only if it lacks what was committed at the earlier look") {
+  Members members(3);
+  members.replica(kThree).applied = Index{5};
+  const ClusterView earlier = members.view();
+  CHECK(members.view(&earlier).has(Code::replica_lags));
+
+  members.replica(kOne).commit = members.replica(kOne).applied = Index{20};
+  members.replica(kThree).applied = Index{9};
+
+  CHECK(members.view(&earlier).problems.empty());
+}
+
+TEST_CASE("No step may end a working quorum") {
+  Members members(3);
+  CHECK(members.refusal(Step::stop, {kOne}).empty());
+  CHECK_FALSE(members.refusal(Step::stop, {kOne, kThree}).empty());
+  SECTION("a member is dead") {
+    members.kill(kTwo);
+    CHECK_THAT(members.refusal(Step::add_voter, {NodeId{4}}), Contains("no working quorum"));
+  }
+  SECTION("it lags") {
+    members.replica(kTwo).applied = Index{5};
+  }
+  SECTION("its disk is full") {
+    members.replica(kTwo).problem = "the disk is full";
+    members.replica(kTwo).code = Code::disk_full;
+  }
+
+  for (const Step step : {Step::stop, Step::remove, Step::erase}) {
+    CHECK_THAT(members.refusal(step, {kThree}), Contains("no working quorum"));
+    CHECK(members.refusal(step, {kTwo}).empty());
+  }
+}
+
+TEST_CASE("Without a quorum, the replica with the newest log may not be erased") {
+  Members members(5);
+  for (const NodeId id : {kThree, NodeId{4}, NodeId{5}})
+    members.kill(id);
+  members.lose_leader();
+  members.replica(kTwo).last = {Term{1}, Index{12}};
+
+  CHECK_THAT(members.refusal(Step::erase, {kOne}), Contains("lose the newest data"));
+  CHECK(members.refusal(Step::erase, {kTwo}).empty());
+  CHECK_THAT(members.refusal(Step::remove, {kThree}), Contains("has no quorum"));
+  CHECK_THAT(message_of(check_restore(members.view(), {})), Contains("m2 has a sound replica"));
+}
+
+TEST_CASE("A problem that another release reports is never taken for health") {
+  Members members(3);
+  members.replica(kTwo).problem = "something new";
+  members.replica(kTwo).code = GENERATE(Code::none, Code{200});
+
+  CHECK_THAT(control::problems_gauge(members.view().problems),
+             Contains(R"({code="other",severity="degraded"} 1)"));
+}
+
+}  // namespace raftkit::test::diagnosed
