@@ -196,6 +196,7 @@ class SimHost final : private runtime::EngineTracer {
   void post(SimAction handler) { run_->system.post(std::move(handler)); }
   [[nodiscard]] SimProcess& process() const { return run_->system.process(); }
   [[nodiscard]] runtime::Engine& engine() const { return *run_->engine; }
+  [[nodiscard]] runtime::GroupManager& manager() const { return *run_->manager; }
   /// Needs SimulationOptions::owned.
   [[nodiscard]] SimOwner& owner() const { return *run_->owner; }
   /// Needs SimulationOptions::placed.

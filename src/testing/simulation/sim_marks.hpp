@@ -79,6 +79,7 @@ inline constexpr auto kMarks = std::to_array<std::string_view>({
     "damage: no copy is left",
     "damage: of nothing that the start needs",
     "damage: of the newest writes, and nobody can tell",
+    "diagnosis: a fault is seen",
     "disk: commit index without a sync",
     "disk: full leader hands over",
     "disk: full, and has room again",

@@ -162,6 +162,7 @@ void SimPlacement::look_after() {
   disks_.update();
   watch_hosts();
   watch_quorums();
+  diagnosis_.check_faults_are_seen();
   if (lacks_hosts() && chance(world_.random, 5)) add_host({});
   const SimHost* host = world_.now() < next_order_ ? nullptr : any_host();
   if (host == nullptr) return;
@@ -355,6 +356,13 @@ void SimPlacement::settle() {
   }
   check_places();
   check_leaders();
+  for (const SimTime end = world_.now() + seconds(20); !diagnosis_.any_problem().empty();
+       world_.run_for(milliseconds(50))) {
+    if (world_.is_cut_short()) return;
+    if (world_.now() > end)
+      fail("diagnosis: the cluster has settled, but " + diagnosis_.any_problem() +
+           world_.describe());
+  }
   require_service();
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "testing/simulation/sim_diagnosis.hpp"
 #include "testing/simulation/sim_disks.hpp"
 #include "testing/simulation/sim_host.hpp"
 
@@ -66,6 +67,7 @@ class SimPlacement {
 
   SimWorld& world_;
   SimDisks disks_{world_};
+  SimDiagnosis diagnosis_{world_};
   std::uint64_t groups_;
   std::set<NodeId> retired_;
   bool is_paused_ = false;
