@@ -17,6 +17,7 @@ from typing import Any
 from machines import ROOT, Machines, fetch, until
 
 MARKUP = "<img src=x><b>bold</b>"
+PHONE = {"width": 390, "height": 2400, "deviceScaleFactor": 1, "mobile": True}
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update",
          "--disable-sync", "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-dev-shm-usage",
          "--window-size=1100,980"] + ["--no-sandbox"] * (os.geteuid() == 0)
@@ -41,14 +42,22 @@ def watch(machines: Machines, session: str) -> None:
     drive(session + "/url", url=machines.page("h1"))
     shows("#summary", f"All is well with 6 hosts and {sys.argv[4]} groups.")
     until(lambda: int(metric("host_awake")) <= 1, "only the list of hosts stays awake while the page is open")
-    for name in re.findall(r"raftkit_raft_\w+", (ROOT / "docs/alerts.yml").read_text()):
+    for name in re.findall(r"raftkit_\w+", (ROOT / "docs/alerts.yml").read_text()):
         assert f"# TYPE {name} " in fetch(machines.page("h1") + "/metrics")[1], name
 
     machines.kill(5)
     shows(".host.down", "h5")
     shows("#problems", "h5 is unreachable")
     shows("#moves", "h5 \u2192 h2")
-    pathlib.Path(sys.argv[5]).write_bytes(base64.b64decode(drive(session + "/screenshot", "GET")))
+    shows("#problems code", "raftkit-ctl retire h5")
+    shows("#source", "placed_host, cluster ")
+    screenshot = pathlib.Path(sys.argv[5])
+    screenshot.write_bytes(base64.b64decode(drive(session + "/screenshot", "GET")))
+    drive(session + "/goog/cdp/execute", cmd="Emulation.setDeviceMetricsOverride", params=PHONE)
+    drive(session + "/url", url=machines.page("h1"))
+    shows("#groups", "h5")
+    screenshot.with_stem("status-page-phone").write_bytes(base64.b64decode(drive(session + "/screenshot", "GET")))
+    assert run("return [...document.querySelectorAll('html, .box')].every(box => box.scrollWidth <= box.clientWidth)"), "nothing lies beyond the edge"
     print("showing the status takes", run("""return fetch('status.json').then(response => response.json()).then(status => {
         const began = performance.now(); show(status); return Math.round(performance.now() - began); })"""), "ms")
 
