@@ -1,6 +1,24 @@
 # Prometheus alert rules for a program on raftkit. If it passes a prefix to Metrics::make_sink(), put that in place of "raftkit_".
 # For each alert, `raftkit-ctl status` names the groups and the remedy.
 groups:
+  # Each member reports the problems of the whole cluster, so these rules take one job for one cluster.
+  - name: raftkit-problems
+    rules:
+      - alert: RaftkitCritical
+        expr: max by (job, code) (raftkit_problems{severity="critical"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.job }} fails calls or risks data: {{ $labels.code }}."}
+      - alert: RaftkitDegraded
+        expr: max by (job, code) (raftkit_problems{severity="degraded"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.job }} tolerates fewer faults than it should: {{ $labels.code }}."}
+      - alert: RaftkitNeedsAttention
+        expr: max by (job, code) (raftkit_problems{severity="warning"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.job }} works, but needs an operator soon: {{ $labels.code }}."}
   - name: raftkit
     rules:
       - alert: RaftkitNoLeader

@@ -48,7 +48,7 @@ class Machines(PipedCluster):
         return {"name": self.names[member], "data-dir": self.data(member), "listen-peer-urls": url, "initial-advertise-peer-urls": url}
 
     def url(self, name: str) -> str:
-        return f"http://127.0.0.1:{self.port + int(name[-1])}"
+        return f"{self.scheme}://127.0.0.1:{self.port + int(name[-1])}"
 
     def page(self, name: str) -> str:
         return f"http://127.0.0.1:{self.port + 10 + int(name[-1])}"
@@ -59,7 +59,10 @@ class Machines(PipedCluster):
     def serve(self, name: str, *options: str) -> None:
         self.names[int(name[-1])], self.flags = name, list(options)
         process = self.start_member(int(name[-1]))
-        until(lambda: process.poll() is not None or fetch(self.url(name) + "/version")[0], f"{name} starts")
+        until(lambda: process.poll() is not None or self.is_listening(name), f"{name} starts")
+
+    def is_listening(self, name: str) -> bool:
+        return bool(fetch(self.url(name) + "/version" if self.scheme == "http" else self.page(name))[0])
 
     def ctl(self, name: str, *words: str, stdin: int = subprocess.DEVNULL) -> subprocess.CompletedProcess[str]:
         return subprocess.run([self.tool, "-d", self.home / name, f"--timeout={PATIENCE}", *words],

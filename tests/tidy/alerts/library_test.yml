@@ -18,7 +18,11 @@ tests:
       - {series: 'raftkit_raft_relies_on_witness{instance="bad"}', values: 1x40}
       - {series: 'raftkit_raft_host_holding_log{instance="bad"}', values: 1x40}
       - {series: 'raftkit_raft_proposals_failed_total{instance="bad"}', values: 0+600x40}
+      - {series: 'raftkit_problems{job="healthy", code="no_quorum", severity="critical"}', values: 0x40}
+      - {series: 'raftkit_problems{job="bad", code="no_quorum", severity="critical"}', values: 1x40}
+      - {series: 'raftkit_problems{job="bad", code="replica_lags", severity="degraded"}', values: 1x40}
+      - {series: 'raftkit_problems{job="bad", code="disk_low", severity="warning"}', values: 1x40}
     promql_expr_test:
-      - expr: count by (instance) (ALERTS{alertstate="firing"})
+      - expr: count by (instance, job) (ALERTS{alertstate="firing"})
         eval_time: 30m
-        exp_samples: [{labels: '{instance="bad"}', value: 9}]
+        exp_samples: [{labels: '{instance="bad"}', value: 9}, {labels: '{job="bad"}', value: 3}]
