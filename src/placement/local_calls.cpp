@@ -188,11 +188,12 @@ void LocalCalls::propose(const Address& to,
                     applied.index,
                     leader_of(id)});
       });
-  const bool may_go_elsewhere = !is_plain && to.demand == Demand::prompt;
+  // A session can repeat a command whose receipt was dropped, also if no other replica is better.
+  const int timeouts = to.demand == Demand::prompt ? 1 : 2;
   auto start = [group,
                 call,
                 patience = group->ticks_in(terms.patience),
-                receipt = may_go_elsewhere ? group->ticks_in(site_.election_timeout()) : 0,
+                receipt = is_plain ? 0 : group->ticks_in(timeouts * site_.election_timeout()),
                 command = *command,
                 answer = std::move(answer)](const Result<std::uint32_t>& version) mutable {
     if (!version) return answer(version.error().code(), {});
