@@ -120,8 +120,13 @@ void ClusterView::take(Reports&& reports, const ClusterView* earlier) {
   std::erase_if(hosts, [](const auto& each) {
     return !each.second.is_used && each.second.state != State::up;
   });
-  for (auto& [id, host] : hosts)
+  for (auto& [id, host] : hosts) {
     host.member.id = id;
+    // The others refuse a member that was removed, which says nothing about them.
+    std::erase_if(host.broken_links, [this](const auto& each) {
+      return each.first != self && !hosts.at(each.first).is_used;
+    });
+  }
   problems = diagnose(*this);
 }
 

@@ -53,7 +53,6 @@ class Operation {
     return {kind, request_.is_json ? table.json() + "\n" : table.text()};
   }
   [[nodiscard]] Result<void> check_group() const;
-  [[nodiscard]] bool is_removed() const;
   /// Sets node_.
   [[nodiscard]] Result<void> find_replica();
   /// `fields` are added to the JSON object, each after a comma.
@@ -103,12 +102,9 @@ class Operation {
   [[nodiscard]] Result<void> order(GroupId id, std::optional<ReplicaOptions> start) const;
   [[nodiscard]] Result<std::vector<Member>> hosts_from(std::size_t first_word) const;
   [[nodiscard]] Outcome pause();
-  [[nodiscard]] Outcome resume();
   [[nodiscard]] Outcome add_group();
   [[nodiscard]] Outcome remove_group();
   [[nodiscard]] Outcome retire();
-  [[nodiscard]] Outcome unretire();
-  [[nodiscard]] Result<NodeId> set_retired(bool is_retired) const;
   [[nodiscard]] Result<void> change_list(const placement::ListChange& wanted) const;
   [[nodiscard]] Result<void> await_empty(NodeId host) const;
 

@@ -63,15 +63,10 @@ Operation::Outcome Operation::restart() {
   return done(order(group(), ReplicaOptions()), *replica + " runs.");
 }
 
-bool Operation::is_removed() const {
-  return target_.cluster != nullptr &&
-         std::ranges::count(target_.cluster->status().removed_groups, group()) > 0;
-}
-
 Operation::Outcome Operation::restore() {
   const auto replica = own_replica();
   if (!replica) return replica.error();
-  if (is_removed())
+  if (view_.list != nullptr && view_.list->is_removed(group()))
     return Error(Errc::removed,
                  "the cluster has removed " + describe({group()}) +
                      ", and its ID cannot be used again: restore the backup as a new cluster");
@@ -90,13 +85,18 @@ Operation::Outcome Operation::restore() {
                  file + " is the backup of another group: check --group, or rename the file");
   if (view_.groups[group()].leader != NodeId{0} &&
       !view_.find_member(group(), to_string(view_.self)))
-    return Error(Errc::already_exists, "the group runs on other hosts: erase its replicas first");
+    return Error(Errc::already_exists,
+                 describe({group()}) + " has a leader on other hosts, and needs no restore");
   if (auto safe = check_restore(view_, group()); !safe && !request_.discards_data)
-    return Error(safe.error().code(),
-                 safe.error().message() + " Recover the group there instead." + kWayPastRefusal);
+    return Error(safe.error().code(), safe.error().message() + "." + kWayPastRefusal);
+  if (target_.host->is_stored(group()))
+    return Error(Errc::already_exists,
+                 *replica + " is in the way. Verify the backup with raftkit-inspect, and only " +
+                     "then run `raftkit-ctl erase --group " + word_for(group()) + "`");
   if (auto question =
           ask(*replica + " starts from " + word(1) +
-              ", which must be a backup of this very group. All later writes are lost."))
+              ", which must be a backup of this very group. All later writes are lost, " +
+              "also those on hosts that are only unreachable."))
     return *question;
   const SeedFactory seed = seed_from_backup(word(1), file_options());
   return done(order(group(), ReplicaOptions{*hosts, seed, *generation}),
@@ -126,11 +126,8 @@ Result<void> Operation::change_list(const placement::ListChange& wanted) const {
 }
 
 Operation::Outcome Operation::pause() {
-  return done(change_list({.paused = true}), "The placement is paused.");
-}
-
-Operation::Outcome Operation::resume() {
-  return done(change_list({.paused = false}), "The placement goes on.");
+  return done(change_list({.paused = is("pause")}),
+              is("pause") ? "The placement is paused." : "The placement goes on.");
 }
 
 Operation::Outcome Operation::add_group() {
@@ -142,7 +139,8 @@ Operation::Outcome Operation::remove_group() {
   if (!request_.group) return check_group().error();
   if (group() == kHostListGroup)
     return Error(Errc::invalid_argument, "the cluster needs its list of hosts");
-  if (is_removed()) return done({}, "The cluster has removed " + describe({group()}) + " already.");
+  if (view_.list->is_removed(group()))
+    return done({}, "The cluster has removed " + describe({group()}) + " already.");
   if (auto known = check_group(); !known && !request_.is_confirmed) return std::move(known).error();
   if (auto question = ask("All replicas of " + describe({group()}) +
                           " are deleted with their data, and its ID cannot be used again."))
@@ -151,26 +149,14 @@ Operation::Outcome Operation::remove_group() {
               "The cluster has removed " + describe({group()}) + ".");
 }
 
-Result<NodeId> Operation::set_retired(bool is_retired) const {
+Operation::Outcome Operation::retire() {
   const auto host = view_.find_host(word(1));
   if (!host) return host.error();
   if (!view_.hosts.contains(host->id))
     return Error(Errc::peer_not_found, "the cluster has no host " + word(1));
-  auto changed = change_list({.retired = {{host->id, is_retired}}});
-  if (!changed) return std::move(changed).error();
-  return host->id;
-}
-
-Operation::Outcome Operation::retire() {
-  const auto host = set_retired(true);
-  if (!host) return host.error();
-  return done(await_empty(*host), word(1) + " is empty, and may be stopped.");
-}
-
-Operation::Outcome Operation::unretire() {
-  const auto host = set_retired(false);
-  if (!host) return host.error();
-  return done({}, word(1) + " gets replicas again.");
+  const auto changed = change_list({.retired = {{host->id, is("retire")}}});
+  if (!changed || is("unretire")) return done(changed, word(1) + " gets replicas again.");
+  return done(await_empty(host->id), word(1) + " is empty, and may be stopped.");
 }
 
 Result<void> Operation::await_empty(NodeId host) const {

@@ -122,6 +122,13 @@ Operation::Outcome Operation::back_up() {
   // A member that lags or is cut off must not replace a backup that has newer writes.
   const auto read_index = [this](auto token) { node_->async_read_index(std::move(token)); };
   const auto has_quorum = [this](GroupId id) { return view_.has_quorum(view_.groups.at(id)); };
+  for (const auto& [id, each] : view_.groups) {
+    if (is_of_all && id != kHostListGroup && !has_quorum(id))
+      return Error(Errc::no_leader,
+                   describe({id}) + " has no quorum, so the cluster cannot be saved. A host can " +
+                       "save its own replica with `raftkit-ctl backup FILE --stale --group " +
+                       word_for(id) + "`");
+  }
   const bool is_current =
       is_of_all ? has_quorum(kHostListGroup) : has_quorum(group()) && call<Index>(read_index);
   if (!is_current && !request_.may_be_stale)

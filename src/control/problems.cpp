@@ -107,7 +107,9 @@ class Diagnosis {
     if (!group.replicas.empty() || id == kHostListGroup) return {};
     return {
         "Start a host that has one; `raftkit-ctl groups` names them. If they are gone for "
-        "good, restore the group from its backup."};
+        "good, run `raftkit-ctl restore BACKUP-FILE " +
+        std::to_string(view_.list == nullptr ? 1 : view_.list->version.index.value) + " " +
+        view_.word_for(view_.self) + " --group " + word_for(id) + "` with the group's backup."};
   }
 
   [[nodiscard]] Remedy remedy_for_too_few(std::uint32_t wanted) const {

@@ -45,6 +45,10 @@ void add_replica(HostReport& report, runtime::Group& group, const placement::Pla
   const NodeStatus& status = group.status().latest();
   ReplicaReport& own = report.replicas[group.id()] = replica_report(status);
   const hub::HostedReplica* hosted = group.replica().hosted();
+  if (own.code == Code::none && !group.replica().driver().takes_requests()) {
+    own.code = Code::replica_stopped;
+    own.is_ready = false;
+  }
   if (own.code == Code::none && hosted != nullptr && !hosted->works(status.id)) {
     own.code = Code::replica_stalled;
     own.problem = "the replica cannot write, or cannot catch up";

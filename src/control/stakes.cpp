@@ -1,6 +1,7 @@
 #include "control/stakes.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/text/text.hpp"
 
@@ -14,22 +15,34 @@ Error refusal(const std::string& why) {
 
 struct Remains {
   std::size_t voters = 0;
-  std::size_t running = 0;           ///< They can vote.
-  std::vector<std::string> working;  ///< They are also sound, and have caught up.
-  std::size_t copies = 0;            ///< of the newest data
-
-  [[nodiscard]] bool can_vote() const { return 2 * running > voters; }
-  [[nodiscard]] bool can_work() const { return 2 * working.size() > voters; }
+  std::set<NodeId> running;  ///< They can vote.
+  std::set<NodeId> working;  ///< They are also sound, and have caught up.
+  std::size_t copies = 0;    ///< of the newest data
 };
 
-/// Without a leader, nobody knows what is committed, so only the longest logs are sure to have it.
-std::size_t count_longest_logs(const GroupView& group, const std::set<NodeId>& gone) {
-  EntryId longest;
-  for (const auto& [host, own] : group.replicas)
-    longest = own.is_sound ? std::max(longest, own.last) : longest;
-  return static_cast<std::size_t>(std::ranges::count_if(group.replicas, [&](const auto& each) {
-    return each.second.is_sound && each.second.last == longest && !gone.contains(each.first);
-  }));
+/// Returns whether one of the hosts has working links to enough of the others for a quorum.
+bool is_quorum(const ClusterView& view, const std::set<NodeId>& hosts, std::size_t voters) {
+  const auto is_cut = [&view](NodeId from, NodeId to) {
+    return view.hosts.contains(to) && view.hosts.at(to).broken_links.contains(from);
+  };
+  return std::ranges::any_of(hosts, [&](NodeId leader) {
+    const auto follows = [&](NodeId each) {
+      return !is_cut(leader, each) && !is_cut(each, leader);
+    };
+    return std::cmp_greater(2 * std::ranges::count_if(hosts, follows), voters);
+  });
+}
+
+/// Returns the hosts of the sound replicas that have the newest log.
+std::set<NodeId> newest_logs(const GroupView& group) {
+  EntryId newest;
+  std::set<NodeId> hosts;
+  for (const auto& [host, own] : group.replicas) {
+    if (!own.is_sound || own.last < newest) continue;
+    if (std::exchange(newest, own.last) != own.last) hosts.clear();
+    hosts.insert(host);
+  }
+  return hosts;
 }
 
 Remains remains_of(const ClusterView& view,
@@ -44,8 +57,8 @@ Remains remains_of(const ClusterView& view,
     if (!is_voter || (step == Step::remove && gone.contains(member.host))) continue;
     ++left.voters;
     if (gone.contains(member.host) || !view.runs(group, member)) continue;
-    ++left.running;
-    if (view.works(group, member)) left.working.push_back(view.name_of(member.host));
+    left.running.insert(member.host);
+    if (view.works(group, member)) left.working.insert(member.host);
     const ReplicaReport* own = group.report_of(member);
     const bool has_data = own == nullptr ? member.match >= group.goal && !member.is_witness
                                          : own->is_sound && own->last.index >= group.goal;
@@ -55,11 +68,13 @@ Remains remains_of(const ClusterView& view,
   for (const NodeId host : newcomers) {
     ++left.voters;
     if (!view.has_hosts || (view.hosts.contains(host) && !view.hosts.at(host).is_reached)) continue;
-    ++left.running;
-    left.working.push_back(view.name_of(host));
+    left.running.insert(host);
+    left.working.insert(host);
   }
-  if (group.leader == NodeId{0}) left.copies = count_longest_logs(group, gone);
-  std::ranges::sort(left.working);
+  // Without a leader, nobody knows what is committed, so only the newest logs are sure to have it.
+  if (group.leader == NodeId{0})
+    left.copies = static_cast<std::size_t>(std::ranges::count_if(
+        newest_logs(group), [&](NodeId each) { return !gone.contains(each); }));
   return left;
 }
 
@@ -88,17 +103,28 @@ Result<std::string> weigh(const ClusterView& view,
   const std::string name = view.has_hosts ? describe({id}) : "the cluster";
   const Remains now = remains_of(view, group, step, {});
   const Remains left = remains_of(view, group, step, hosts);
+  const auto can_vote = [&](const Remains& one) {
+    return is_quorum(view, one.running, one.voters);
+  };
+  const auto can_work = [&](const Remains& one) {
+    return is_quorum(view, one.working, one.voters);
+  };
+  std::vector<std::string> working;
+  for (const NodeId host : left.working)
+    working.push_back(view.name_of(host));
+  std::ranges::sort(working);
   const std::string facts =
-      "Voters that remain: " + std::to_string(left.voters) +
-      ". Of those, these work: " + (left.working.empty() ? "none" : config::join(left.working)) +
+      "Voters afterwards: " + std::to_string(left.voters) +
+      ". Of those, these work: " + (working.empty() ? "none" : config::join(working)) +
       ". Sound copies of the newest data: " + std::to_string(left.copies) + ".";
-  if ((step == Step::remove || step == Step::add_voter) && !now.can_vote())
+  if ((step == Step::remove || step == Step::add_voter) && !can_vote(now))
     return refusal(name + " has no quorum, so its members cannot change. See `raftkit-ctl status`");
   if (step != Step::stop && left.copies == 0 && now.copies > 0)
     return refusal(name + " would lose the newest data that can be reached. " + facts);
-  const bool is_needed = step == Step::stop && left.running < now.running && !left.can_work();
-  if (is_needed || (now.can_vote() && !left.can_vote()) || (now.can_work() && !left.can_work()))
-    return refusal(name + " would have no working quorum. " + facts);
+  const bool is_needed = step == Step::stop && left.running != now.running && !can_work(left);
+  if (is_needed || (can_vote(now) && !can_vote(left)) || (can_work(now) && !can_work(left)))
+    return refusal(name + " would have no working quorum" +
+                   (view.has(Code::link_down) ? ", also because links are down. " : ". ") + facts);
   return facts;
 }
 
@@ -120,24 +146,26 @@ Result<void> check_survivor(const ClusterView& view, GroupId id, NodeId host) {
     return refusal("there is no sound copy of the data here: run this on another survivor");
   if (std::ranges::count(own->second.members, host, &MemberReport::host) == 0)
     return refusal("this member was removed");
-  for (const auto& [other, replica] : lost.replicas) {
-    if (replica.is_sound && replica.last > own->second.last)
-      return refusal(view.name_of(other) + " has a newer log: run this there");
-  }
-  return {};
+  const std::set<NodeId> best = newest_logs(lost);
+  if (best.contains(host)) return {};
+  return refusal(view.name_of(*best.begin()) + " has a newer log: run this there");
 }
 
 /// The hosts of one restore start one after the other, so each may meet the others' new replicas.
 /// Those list this host as a founder that has never run.
 Result<void> check_restore(const ClusterView& view, GroupId id) {
   const auto awaits_self = [&view](const MemberReport& each) {
-    return each.host == view.self && !each.has_run;
+    return each.host == view.self && each.is_voter && !each.has_run;
   };
   for (const auto& [host, other] : view.groups.at(id).replicas) {
     if (host == view.self || !other.is_sound || std::ranges::any_of(other.members, awaits_self))
       continue;
     return refusal(view.name_of(host) + " has a sound replica up to entry " +
-                   to_string(other.last.index) + ", which may be newer than the backup.");
+                   to_string(other.last.index) +
+                   ", which may be newer than the backup: recover the group there instead");
+  }
+  for (const MemberReport& member : view.groups.at(id).newest.members) {
+    if (auto known = check_is_known(view, member.host); !known) return known;
   }
   return {};
 }

@@ -23,8 +23,7 @@ Result<T> on_strand(const Target& target, const std::stop_token& stop, Work work
   if (done) return done;
   std::string reason = "the member has stopped";
   for (const LoggedEvent& each : target.events->all()) {
-    if (each.level == LogLevel::error)
-      reason = "the member has stopped. Its last error: " + each.text;
+    if (each.is_error()) reason = "the member has stopped. Its last error: " + each.text;
   }
   if (done.error() != Errc::timed_out) return Error(done.error().code(), reason);
   return Error(

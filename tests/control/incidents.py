@@ -107,11 +107,11 @@ def a_confirmation_counts_for_its_facts(machines: Machines) -> None:
     found(machines, ["m1", "m2", "m3"])
     keyboard, terminal = os.openpty()
     with subprocess.Popen([machines.tool, "-d", machines.home / "m1", "remove", "m3"], stdin=terminal, stderr=subprocess.PIPE, text=True) as asking:
-        assert "Voters that remain: 2" in asking.stderr.readline()
+        assert "Voters afterwards: 2" in asking.stderr.readline()
         succeed(machines, "m1", "remove", "m2", "--yes")
         heal(machines, "m1")
         os.write(keyboard, b"yes\nno\n")
-        assert re.search("The facts have changed.*Voters that remain: 1", asking.stderr.read()) and asking.wait() == 1
+        assert re.search("The facts have changed.*Voters afterwards: 1", asking.stderr.read()) and asking.wait() == 1
     assert len(status(machines, "m1")["members"]) == 2
 
 
@@ -180,9 +180,25 @@ def the_hosts_of_a_lost_group_are_named(machines: Machines) -> None:
     assert group["group"] in notice(machines, survivor, "no_replica")["groups"]
     row = status(machines, survivor)["groups"][0]
     assert (row["voters"], row["term"], row["lag"]) == (group["voters"], None, None), row
+    refuse(machines, survivor, f"backup {machines.home}/saved --stale", "--stale --group")
     for name in row["voters"]:
         serve(machines, name)
     heal(machines, survivor)
+
+
+def a_lost_group_is_restored_as_advised(machines: Machines) -> None:
+    names = ["h1", "h2", "h3", "h4"]
+    found(machines, names)
+    voters = status(machines, "h1")["groups"][0]["voters"]
+    survivor = next(name for name in names if name not in voters)
+    assert machines.ask(1, "3") == "3"
+    succeed(machines, voters[0], "backup", f"{machines.home}/saved", "--group=0")
+    kill(machines, *voters)
+    until(lambda: not any(group["leader"] for group in status(machines, survivor)["groups"]), "no group has a leader")
+    succeed(machines, survivor, "recover", "--yes")
+    advised = re.search(r"`raftkit-ctl (restore .*)`", notice(machines, survivor, "no_replica")["remedy"])[1]
+    succeed(machines, survivor, *advised.replace("BACKUP-FILE", f"{machines.home}/saved").split(), "--yes")
+    assert machines.ask(int(survivor[-1]), "1") == "4"
 
 
 def a_wiped_host_returns_under_its_name(machines: Machines) -> None:
@@ -270,7 +286,8 @@ def the_held_level_outlives_a_restart_of_all_hosts(machines: Machines) -> None:
 
 CASES = {"members": [a_mistyped_removal_is_refused, a_confirmation_counts_for_its_facts, a_member_without_a_quorum_keeps_the_backup,
                      expired_certificates_are_no_lost_quorum],
-         "hosts": [one_copy_is_too_few, the_hosts_of_a_lost_group_are_named, a_wiped_host_returns_under_its_name,
+         "hosts": [one_copy_is_too_few, the_hosts_of_a_lost_group_are_named, a_lost_group_is_restored_as_advised,
+                   a_wiped_host_returns_under_its_name,
                    a_rolling_restart_waits_for_a_replica_that_lags, a_replica_that_differs_is_repaired, a_disk_fills_up,
                    a_damaged_backup_fails_the_check, the_held_level_outlives_a_restart_of_all_hosts]}
 

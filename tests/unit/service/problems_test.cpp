@@ -146,6 +146,30 @@ TEST_CASE("No step may end a working quorum") {
   }
 }
 
+TEST_CASE("Voters that cannot reach each other are no quorum") {
+  Members members(3);
+  members.cut(kTwo, kThree);
+
+  CHECK_THAT(members.refusal(Step::stop, {kOne}), Contains("links are down"));
+  CHECK_THAT(members.refusal(Step::remove, {kOne}), Contains("links are down"));
+  CHECK(members.refusal(Step::stop, {kTwo}).empty());
+}
+
+TEST_CASE("What a removed member reports about its links does not count") {
+  Members members(3);
+  members.replica(kOne).members.pop_back();
+  members.cut(kThree, kTwo, true);
+
+  CHECK_FALSE(members.view().has(Code::link_down));
+}
+
+TEST_CASE("A restore waits for a host that is connected but silent") {
+  Members members(2);
+  members.reports.at(kTwo) = Errc::timed_out;
+
+  CHECK_THAT(message_of(check_restore(members.view(), {})), Contains("m2 is still connected"));
+}
+
 TEST_CASE("Without a quorum, the replica with the newest log may not be erased") {
   Members members(5);
   for (const NodeId id : {kThree, NodeId{4}, NodeId{5}})
