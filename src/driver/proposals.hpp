@@ -141,7 +141,7 @@ class Proposals {
   };
   static constexpr std::size_t kThinLinkBytesPerTick = 16 << 10;
   static constexpr std::size_t kMaxForwardedBytes = std::size_t{8} << 20;
-  static constexpr std::uint64_t kLongestPause = 16;  // ticks
+  static constexpr std::uint64_t kLongestPause = 4;  // ticks, so well below an election timeout
   struct Placed {
     Term term;
     Waiter waiter;

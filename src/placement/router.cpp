@@ -35,10 +35,9 @@ class Router::Route final : public SessionRoute {
              std::chrono::milliseconds pause,
              std::function<void()> then) override {
     const auto router = router_.lock();
-    if (router == nullptr || pause.count() == 0) return then();
-    // A call must not sleep for long after the group has begun to take commands again.
-    const Site& site = router->site_;
-    router->after(std::min(site.ticks_in(pause), site.timeout_ticks() / 2), std::move(then));
+    router == nullptr || pause.count() == 0
+        ? then()
+        : router->after(router->site_.ticks_in(pause), std::move(then));
   }
 
  private:
