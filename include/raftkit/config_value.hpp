@@ -81,7 +81,7 @@ struct Bounds {
 /// A whole number without unit.
 [[nodiscard]] std::unique_ptr<OptionValue> bind(Milliseconds& variable,
                                                 Bounds<Milliseconds> bounds = {});
-/// With units, as "5s"; in a file a whole number of nanoseconds.
+/// With units, as "5s". A file also takes a whole number of nanoseconds, unless it is tiny.
 [[nodiscard]] std::unique_ptr<OptionValue> bind(std::chrono::nanoseconds& variable,
                                                 Bounds<std::chrono::nanoseconds> bounds = {});
 

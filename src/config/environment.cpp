@@ -25,15 +25,10 @@ Result<void> check_conflicts(const OptionTable& table,
   return {};
 }
 
-/// systemd appends a comment to the value. These options would take it without an error.
+/// systemd and Docker append a comment to the value, and a text or a URL would take it.
 Result<void> check_no_comment(std::string_view option, const std::string& value) {
-  const bool has_urls = option.ends_with("-peer-urls") || option.ends_with("-client-urls") ||
-                        option == "initial-cluster";
-  const bool is_text = option == "name" || option == "data-dir" || option == "wal-dir" ||
-                       option == "initial-cluster-token";
-  if ((!has_urls && !is_text) ||
-      (value.find(" #") == std::string::npos && value.find("# ") == std::string::npos &&
-       value.find("\t#") == std::string::npos))
+  if (value.find(" #") == std::string::npos && value.find("# ") == std::string::npos &&
+      value.find("\t#") == std::string::npos)
     return {};
   return Error(Errc::invalid_option,
                "the value includes a comment: remove the comment. If the member has already run "
@@ -45,8 +40,8 @@ Result<void> assign_variable(const OptionRow& row,
                              const std::string& variable,
                              const std::string& value,
                              Run& run) {
-  auto assigned = assign(row, value);
-  if (assigned) assigned = check_no_comment(row.option.name, value);
+  auto assigned = check_no_comment(row.option.name, value);
+  if (assigned) assigned = assign(row, value);
   if (!assigned)
     return Error(
         Errc::invalid_option,

@@ -31,16 +31,13 @@ std::string file_value(const OptionValue& value) {
     case FileType::integer:
     case FileType::boolean:
       return text;
-    case FileType::nanoseconds: {
-      const auto duration = parse_duration(text);
-      return std::to_string(duration ? duration->count() : 0);
-    }
     case FileType::string_list: {
       std::string list;
       for (const std::string_view piece : split(text, ','))
         if (!piece.empty()) list += (list.empty() ? "" : ", ") + in_quotes(std::string(piece));
       return "[" + list + "]";
     }
+    case FileType::nanoseconds:
     case FileType::string:
       break;
   }
@@ -51,8 +48,6 @@ std::string description(const OptionRow& row) {
   const Option& option = row.option;
   std::string text = option.help;
   if (!option.unit.empty()) text += " Unit: " + option.unit + ".";
-  if (row.value->file_type() == FileType::nanoseconds)
-    text += " In this file, write it as a number of nanoseconds.";
   if (!row.value->limits().empty()) text += " Must be " + row.value->limits() + ".";
   if (option.scope == OptionScope::first_start) text += " Applies only at the first start.";
   if (option.default_text != row.value->text()) text += " Default: " + option.default_text + ".";

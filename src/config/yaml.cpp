@@ -11,6 +11,7 @@
 #include "base/text/text.hpp"
 #include "config/assign.hpp"
 #include "config/encoding.hpp"
+#include "config/go_values.hpp"
 #include "config/misplaced_key.hpp"
 #include "config/unknown_name.hpp"
 #include "config/yaml_scalar.hpp"
@@ -29,7 +30,7 @@ std::string_view expectation(FileType type) {
     case FileType::boolean:
       return "true or false";
     case FileType::nanoseconds:
-      return "a whole number of nanoseconds";
+      return "a duration such as 10s, or a whole number of nanoseconds";
     case FileType::string_list:
       return "a list of strings";
   }
@@ -72,16 +73,34 @@ Result<std::string> list_text(const YAML::Node& node) {
   return join(items);
 }
 
-Result<std::string> option_text(FileType type, const YAML::Node& node) {
+/// etcd's files have nanoseconds. But nobody means less than a millisecond, or a small number that
+/// is less than a thousandth of the default.
+Result<std::string> bare_duration(const std::string& number, const std::string& usual_text) {
+  using std::chrono::milliseconds;
+  const auto given = parse_duration(number + "ns");
+  const auto usual = parse_duration(usual_text);
+  const auto least = std::clamp<std::chrono::nanoseconds>(
+      usual ? *usual / 1'000 : std::chrono::nanoseconds(), milliseconds(1), milliseconds(100));
+  if (!given || given->count() <= 0 || *given >= least) return number + "ns";
+  return Error(
+      Errc::invalid_option,
+      "would be " + number + " nanoseconds: add a unit, as in " + number + "s or " + number + "ms");
+}
+
+Result<std::string> option_text(FileType type,
+                                const YAML::Node& node,
+                                const std::string& usual_text) {
   if (type == FileType::string_list && node.IsSequence()) return list_text(node);
   if (!node.IsScalar()) return wrong_type(type, node);
   const Scalar scalar = resolve(node);
   const bool is_fitting = (type == FileType::string && scalar.kind == ScalarKind::string) ||
                           (type == FileType::boolean && scalar.kind == ScalarKind::boolean) ||
                           (type == FileType::integer && scalar.kind == ScalarKind::integer) ||
-                          (type == FileType::nanoseconds && scalar.kind == ScalarKind::integer);
+                          (type == FileType::nanoseconds && scalar.kind == ScalarKind::string);
+  if (type == FileType::nanoseconds && scalar.kind == ScalarKind::integer)
+    return bare_duration(scalar.text, usual_text);
   if (!is_fitting) return wrong_type(type, node);
-  return type == FileType::nanoseconds ? scalar.text + "ns" : scalar.text;
+  return scalar.text;
 }
 
 // One key of the file with what stands there; keys of nested maps are joined with dots.
@@ -163,7 +182,7 @@ Result<void> apply_entry(const OptionRow& row, const Entry& entry, Run& run) {
   const bool is_list = entry.key == "discovery-config.client.endpoints";
   if (is_list && entry.node.size() == 0) return {};
   const FileType type = is_list ? FileType::string_list : row.value->file_type();
-  const auto text = option_text(is_joined ? FileType::string : type, entry.node);
+  const auto text = option_text(is_joined ? FileType::string : type, entry.node, row.value->text());
   auto assigned = text ? assign(row, *text) : Result<void>(text.error());
   if (!assigned)
     return Error(Errc::invalid_option,

@@ -57,13 +57,10 @@ Result<void> check_outputs(const std::vector<std::string>& outputs, Format forma
   };
   if (outputs.empty() || has(""))
     return refuse("must be default, stderr, stdout or a path, and must not be empty");
-  if (has(kJournal))
-    return refuse(
-        "logging directly to the journal is not supported; use stderr, which systemd forwards to "
-        "the journal");
   if (has(kDefault) && outputs.size() > 1)
     return refuse("default cannot be combined with other outputs; write stderr instead");
-  const bool is_one_word = outputs.size() == 1 && (has(kDefault) || has(kStderr) || has(kStdout));
+  const bool is_one_word =
+      outputs.size() == 1 && (has(kDefault) || has(kJournal) || has(kStderr) || has(kStdout));
   if (format == Format::capnslog && !is_one_word)
     return refuse(
         "with --logger=capnslog this must be one of default, stderr and stdout; use --logger=zap "
@@ -74,7 +71,8 @@ Result<void> check_outputs(const std::vector<std::string>& outputs, Format forma
 std::vector<std::string> distinct(const std::vector<std::string>& outputs) {
   std::vector<std::string> result;
   for (const std::string& output : outputs) {
-    const std::string name(output == kDefault ? kStderr : output);
+    // systemd connects the standard error to the journal.
+    const std::string name(output == kDefault || output == kJournal ? kStderr : output);
     if (std::find(result.begin(), result.end(), name) == result.end()) result.push_back(name);
   }
   return result;

@@ -81,23 +81,23 @@
 #max-concurrent-streams: 1000
 
 # Minimum interval between keepalive pings from a client. The server disconnects a client that pings
-# more often. 0 allows any rate. In this file, write it as a number of nanoseconds.
-#grpc-keepalive-min-time: 5000000000
+# more often. 0 allows any rate.
+#grpc-keepalive-min-time: "5s"
 
 # Time without data from a client after which the server sends it a keepalive ping. 0 disables these
-# pings. In this file, write it as a number of nanoseconds.
-#grpc-keepalive-interval: 15000000000
+# pings.
+#grpc-keepalive-interval: "15s"
 
 # Time that the server waits for the reply to a keepalive ping. If the client sends nothing in this
-# time, the server closes the connection. In this file, write it as a number of nanoseconds.
-#grpc-keepalive-timeout: 15000000000
+# time, the server closes the connection.
+#grpc-keepalive-timeout: "15s"
 
 # Also serve the gRPC API as JSON over HTTP, under /v3/ on the client URLs.
 #enable-grpc-gateway: true
 
 # Interval between progress notifications to idle watchers that have requested them. The shortest
-# interval is 100ms. 0 selects 10 minutes. In this file, write it as a number of nanoseconds.
-#watch-progress-notify-interval: 600000000000
+# interval is 100ms. 0 selects 10 minutes.
+#watch-progress-notify-interval: "10m"
 
 # Memory limit in bytes for the watchers of all clients. Each watcher is charged 512 bytes plus the
 # size of its key and range end. One stream may use three quarters of the limit. 0 means no limit.
@@ -286,19 +286,17 @@
 # Additional comma-separated URLs that serve only /metrics and the health probes.
 #listen-metrics-urls: ""
 
-# Log a warning when applying a batch of commands takes longer than this. 0 disables the warning. In
-# this file, write it as a number of nanoseconds.
-#warning-apply-duration: 100000000
+# Log a warning when applying a batch of commands takes longer than this. 0 disables the warning.
+#warning-apply-duration: "100ms"
 
 # Log a warning when a request takes longer than this, at most once per second. 0 disables the
-# warning. In this file, write it as a number of nanoseconds.
-#warning-unary-request-duration: 300000000
+# warning.
+#warning-unary-request-duration: "300ms"
 
 # Interval at which the leader compares the members' data to detect corruption. For each check,
 # every member reads its data at up to 16 MiB/s, or about a minute per GiB. An hourly check finds a
-# difference before it has spread far. 0 disables the check. In this file, write it as a number of
-# nanoseconds. Must be at least 0s.
-#corrupt-check-time: 3600000000000
+# difference before it has spread far. 0 disables the check. Must be at least 0s.
+#corrupt-check-time: "1h"
 
 # etcd's level of detail for metrics: basic or extensive. /metrics is the same with both values, and
 # always includes request latencies.
@@ -331,21 +329,17 @@
 # 3.6 and 3.7 have no effect.
 #feature-gates: []
 
-# Alias for --corrupt-check-time, as etcd 3.4 and 3.5 name it. In this file, write it as a number of
-# nanoseconds. Must be at least 0s.
-#experimental-corrupt-check-time: 3600000000000
+# Alias for --corrupt-check-time, as etcd 3.4 and 3.5 name it. Must be at least 0s.
+#experimental-corrupt-check-time: "1h"
 
-# Alias for --watch-progress-notify-interval, as etcd 3.4 and 3.5 name it. In this file, write it as
-# a number of nanoseconds.
-#experimental-watch-progress-notify-interval: 600000000000
+# Alias for --watch-progress-notify-interval, as etcd 3.4 and 3.5 name it.
+#experimental-watch-progress-notify-interval: "10m"
 
-# Alias for --warning-apply-duration, as etcd 3.4 and 3.5 name it. In this file, write it as a
-# number of nanoseconds.
-#experimental-warning-apply-duration: 100000000
+# Alias for --warning-apply-duration, as etcd 3.4 and 3.5 name it.
+#experimental-warning-apply-duration: "100ms"
 
-# Alias for --warning-unary-request-duration, as etcd 3.4 and 3.5 name it. In this file, write it as
-# a number of nanoseconds.
-#experimental-warning-unary-request-duration: 300000000
+# Alias for --warning-unary-request-duration, as etcd 3.4 and 3.5 name it.
+#experimental-warning-unary-request-duration: "300ms"
 
 # Alias for --max-learners, as etcd 3.4 and 3.5 name it.
 #experimental-max-learners: 1

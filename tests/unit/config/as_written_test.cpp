@@ -69,10 +69,10 @@ TEST_CASE("The path of the configuration file is held to the same", "[config]") 
 }
 
 TEST_CASE("A comment behind a value is refused, a number sign in a name is not", "[config]") {
-  CHECK(refusal_of({}, {{"ETCD_DATA_DIR", "/data # on the SSD"}})
-            .ends_with("the value includes a comment: remove the comment"));
+  CHECK_THAT(refusal_of({}, {{"ETCD_LOG_LEVEL", "info# for now"}}),
+             Catch::Contains("includes a comment"));
   CHECK(refusal_of({"--name=node #1"}) == "accepted");
-  for (const char* value : {"/data# on the SSD", "/data #SSD"})
+  for (const char* value : {"/data # on the SSD", "/data# on the SSD", "/data #SSD"})
     CHECK(refusal_of({}, {{"ETCD_DATA_DIR", value}}).ends_with("pass it as --data-dir instead"));
 }
 

@@ -144,8 +144,17 @@ TEST_CASE("A value of another type is refused with key, line and both types", "[
         "line 1: log-outputs must be a string, not the number 5");
   CHECK(refusal_of("log-outputs: ['a,b']\n") ==
         "line 1: log-outputs must not contain a comma: \"a,b\"");
-  CHECK(refusal_of("keep-alive: 5s\n") ==
-        "line 1: keep-alive must be a whole number of nanoseconds, not the string \"5s\"");
+}
+
+TEST_CASE("A duration has a unit, or is a plausible number of nanoseconds", "[config]") {
+  for (const char* text : {"keep-alive: 2s\n", "keep-alive: 2000000000\n"}) {
+    const ServerOptions server;
+    static_cast<void>(run(server, text));
+    CHECK(server.keep_alive == std::chrono::seconds(2));
+  }
+  CHECK(refusal_of("keep-alive: 600\n") ==
+        "line 1: keep-alive would be 600 nanoseconds: add a unit, as in 600s or 600ms");
+  CHECK_THAT(refusal_of("keep-alive: 3600000\n"), Catch::Contains("add a unit"));
 }
 
 TEST_CASE("An empty list or choice is as good as none", "[config]") {

@@ -43,9 +43,7 @@ TEST_CASE("The sample says of each key what help says", "[config]") {
   CHECK_THAT(sample,
              Catch::Contains("\n# Patience. Unit: ms. Must be from 1 to 50000.\n"
                              "#election-timeout: 1000\n"));
-  CHECK_THAT(sample,
-             Catch::Contains("\n# How often. In this file, write it as a number of "
-                             "nanoseconds.\n#keep-alive: 5000000000\n"));
+  CHECK_THAT(sample, Catch::Contains("\n# How often.\n#keep-alive: \"5s\"\n"));
   CHECK_THAT(
       sample,
       Catch::Contains("\n#client-transport-security:\n# Certificate.\n#  cert-file: \"\"\n"));

@@ -77,10 +77,11 @@ TEST_CASE("No output at all is refused", "[logging]") {
   CHECK(refusal_of({"info", {"stderr", ""}, "zap"}).starts_with("--log-outputs=stderr,: "));
 }
 
-TEST_CASE("The journal is refused with a word about what to do instead", "[logging]") {
-  CHECK(refusal_of({"info", {"systemd/journal"}, "zap"}) ==
-        "--log-outputs=systemd/journal: logging directly to the journal is not supported; use "
-        "stderr, which systemd forwards to the journal");
+TEST_CASE("The journal is the standard error", "[logging]") {
+  const std::vector<std::string> standard_error = {"stderr"};
+  CHECK(read_settings({"info", {"systemd/journal"}, "capnslog"}).value().outputs == standard_error);
+  CHECK(read_settings({"info", {"systemd/journal", "stderr"}, "zap"}).value().outputs ==
+        standard_error);
 }
 
 }  // namespace settings_test
