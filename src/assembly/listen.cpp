@@ -1,8 +1,6 @@
 #include <algorithm>
 #include <utility>  // Boost 1.74 needs it before Asio on g++ 12
 
-#include <boost/asio/ip/v6_only.hpp>
-
 #include "raftkit/program.hpp"
 
 #include "assembly/listen_probe.hpp"
@@ -42,16 +40,8 @@ Result<tcp::acceptor> listen(const boost::asio::any_io_executor& executor,
   error_code failed;
   const auto address =
       boost::asio::ip::make_address(url.host() == "localhost" ? "127.0.0.1" : url.host(), failed);
-  const tcp::endpoint endpoint(address, *port);
   tcp::acceptor acceptor(executor);
-  if (!failed) failed = transport::open_socket(acceptor, endpoint.protocol());
-  // A restarted process must not wait for its old connections to be forgotten.
-  if (!failed) acceptor.set_option(tcp::acceptor::reuse_address(true), failed);
-  // As in etcd, [::] stands for the addresses of IPv4, too, whatever the system's default is.
-  if (!failed && address.is_v6())
-    acceptor.set_option(boost::asio::ip::v6_only(!address.is_unspecified()), failed);
-  if (!failed) acceptor.bind(endpoint, failed);
-  if (!failed) acceptor.listen(tcp::acceptor::max_listen_connections, failed);
+  if (!failed) failed = transport::open_listener(acceptor, {address, *port});
   if (!failed) return acceptor;
   const std::string place = option.empty() ? "" : "--" + std::string(option) + ": ";
   return Error(Errc::address_unavailable, place + url.text() + ": " + reason(failed));

@@ -1,6 +1,32 @@
 #include "transport/asio.hpp"
 
+#include <boost/asio/ip/v6_only.hpp>
+
 namespace raftkit::transport {
+
+namespace {
+
+error_code listen_at(tcp::acceptor& acceptor, const tcp::endpoint& endpoint) {
+  error_code failed = open_socket(acceptor, endpoint.protocol());
+  // A restarted process must not wait for its old connections to be forgotten.
+  if (!failed) acceptor.set_option(tcp::acceptor::reuse_address(true), failed);
+  if (!failed && endpoint.address().is_v6())
+    acceptor.set_option(asio::ip::v6_only(!endpoint.address().is_unspecified()), failed);
+  if (!failed) acceptor.bind(endpoint, failed);
+  if (!failed) acceptor.listen(tcp::acceptor::max_listen_connections, failed);
+  if (error_code ignored; failed) acceptor.close(ignored);
+  return failed;
+}
+
+}  // namespace
+
+error_code open_listener(tcp::acceptor& acceptor, const tcp::endpoint& endpoint) {
+  if (!endpoint.address().is_unspecified()) return listen_at(acceptor, endpoint);
+  const error_code failed = listen_at(acceptor, {tcp::v6(), endpoint.port()});
+  if (!failed || (endpoint.address().is_v6() && failed == asio::error::address_in_use))
+    return failed;
+  return listen_at(acceptor, {tcp::v4(), endpoint.port()});
+}
 
 Clock::time_point next_beat(Clock::duration period) {
   const Clock::time_point now = Clock::now();

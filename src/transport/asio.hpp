@@ -46,6 +46,15 @@ template <class Socket>
   return adopt(socket, protocol, open_descriptor(protocol));
 }
 
+/// Makes `acceptor` listen. As in etcd, both 0.0.0.0 and [::] stand for all addresses of both IP
+/// families. They fall back to IPv4 on a system without IPv6. So does 0.0.0.0 if an address of IPv6
+/// has the port already.
+[[nodiscard]] error_code open_listener(tcp::acceptor& acceptor, const tcp::endpoint& endpoint);
+/// Returns whether a listener must be opened before those on 0.0.0.0, for that last fallback.
+[[nodiscard]] inline bool opens_early(std::string_view host) {
+  return host != "0.0.0.0";
+}
+
 /// Sets what every connection to or from a peer needs: no delay for small messages, an early end
 /// when the other side has vanished (`unanswered`: bytes that nobody acknowledges for so long), and
 /// a short queue in the kernel, because what is in there cannot be overtaken any more. Best effort.

@@ -179,8 +179,12 @@ void ClientListener::encrypt(tcp::socket socket, Place place) {
 std::string ClientListener::name_of_client(const tcp::socket& socket) const {
   if (url_->is_unix()) return url_->text();
   error_code gone;
+  tcp::endpoint client = socket.remote_endpoint(gone);
+  // A listener on a wildcard address sees a client of IPv4 as ::ffff:10.0.0.1.
+  if (const auto address = client.address(); address.is_v6() && address.to_v6().is_v4_mapped())
+    client.address(make_address_v4(boost::asio::ip::v4_mapped, address.to_v6()));
   std::ostringstream name;
-  name << socket.remote_endpoint(gone);
+  name << client;
   return gone ? "unknown" : name.str();
 }
 

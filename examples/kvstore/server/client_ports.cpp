@@ -34,6 +34,13 @@ ClientPorts::ClientPorts(boost::asio::io_context& io,
             log_,
             memory.bytes(platform::Share::kConnections, ConnectionLimiter::kUnlimited)) {}
 
+/// 0.0.0.0 falls back to IPv4 if an address of IPv6 has its port, but not the other way round.
+static std::vector<raftkit::config::Url> wildcards_last(std::vector<raftkit::config::Url> urls) {
+  std::stable_partition(
+      urls.begin(), urls.end(), [](const auto& url) { return url.host() != "0.0.0.0"; });
+  return urls;
+}
+
 Result<void> ClientPorts::listen() {
   const bool is_apart = !options_.listen_client_http_urls.empty();
   if (auto listening = listen("listen-client-urls",
@@ -63,7 +70,7 @@ Result<void> ClientPorts::listen(const std::string& option,
   const auto plain = [&site](raftkit::Stream stream, ClientListener::Place place) {
     serve_http(std::move(stream), site, std::move(place));
   };
-  for (const raftkit::config::Url& url : urls) {
+  for (const raftkit::config::Url& url : wildcards_last(urls)) {
     const auto shares = [&](const auto& listener) { return listener->maybe_share(url); };
     if (std::any_of(listeners_.begin(), listeners_.end(), shares)) continue;
     auto listener = std::make_shared<ClientListener>(

@@ -18,14 +18,18 @@ Result<void> Listener::start() {
     listen_through(*context_->options.tunnel);
     return {};
   }
-  for (const auto& url : context_->options.listen_urls) {
-    auto address = open(url);
-    if (!address) {
-      addresses_.clear();
-      return std::move(address).error();
+  const std::vector<std::string>& wanted = context_->options.listen_urls;
+  std::vector<std::unique_ptr<Address>> opened(wanted.size());
+  for (const bool is_early : {true, false}) {
+    for (std::size_t each = 0; each < wanted.size(); ++each) {
+      const auto parsed = parse_url(wanted[each]);
+      if ((!parsed || opens_early(parsed->host)) != is_early) continue;
+      auto address = open(wanted[each]);
+      if (!address) return std::move(address).error();
+      opened[each] = *std::move(address);
     }
-    addresses_.push_back(*std::move(address));
   }
+  addresses_ = std::move(opened);
   for (const auto& url : urls()) {
     context_->log->log(
         LogLevel::info, "listening_for_peers", "listening for peers", {{"url", url}});
@@ -85,16 +89,8 @@ Result<std::unique_ptr<Listener::Address>> Listener::open(const std::string& url
                                                    parsed->is_encrypted,
                                                    tcp::acceptor(context_->executor),
                                                    asio::steady_timer(context_->executor)});
-  const tcp::endpoint endpoint(ip, parsed->port);
-  tcp::acceptor& acceptor = address->acceptor;
-  ec = open_socket(acceptor, endpoint.protocol());
-  if (!ec) acceptor.non_blocking(true, ec);
-  // A restarted node must not wait for its old connections to be forgotten.
-  if (!ec) acceptor.set_option(tcp::acceptor::reuse_address(true), ec);
-  // As in etcd, [::] stands for the addresses of IPv4, too, whatever the system's default is.
-  if (!ec && ip.is_v6()) acceptor.set_option(asio::ip::v6_only(!ip.is_unspecified()), ec);
-  if (!ec) acceptor.bind(endpoint, ec);
-  if (!ec) acceptor.listen(tcp::acceptor::max_listen_connections, ec);
+  ec = open_listener(address->acceptor, {ip, parsed->port});
+  if (!ec) address->acceptor.non_blocking(true, ec);
   if (ec) return Error(Errc::address_unavailable, "cannot listen on " + url + ": " + ec.message());
   return address;
 }

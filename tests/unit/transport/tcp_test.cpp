@@ -297,18 +297,22 @@ TEST_CASE("A peer that moves is called at its new address", "[transport][tcp]") 
   one->await("a report", [&] { return one->state_of(*two) == PeerState::refused; });
 }
 
-TEST_CASE("A node that listens on [::] is reached by IPv4, too", "[transport][tcp]") {
+TEST_CASE("A node that listens on a wildcard address is reached by both IP families",
+          "[transport][tcp]") {
   boost::asio::io_context context;
   boost::system::error_code no_ipv6;
-  boost::asio::ip::tcp::socket(context).open(boost::asio::ip::tcp::v6(), no_ipv6);
-  if (no_ipv6) return;
+  boost::asio::ip::tcp::socket probe(context);
+  probe.open(boost::asio::ip::tcp::v6(), no_ipv6);
+  if (!no_ipv6) probe.bind({boost::asio::ip::address_v6::loopback(), 0}, no_ipv6);
+  const std::string host = GENERATE("http://127.0.0.1", "http://[::1]");
+  if (no_ipv6 && host.ends_with(']')) return;
   TcpFixture fixture;
   const auto two = fixture.node(2);
-  fixture.network.options.listen_urls = {"http://[::]:0"};
+  fixture.network.options.listen_urls = {GENERATE("http://[::]:0", "http://0.0.0.0:0")};
   const auto one = fixture.node(1);
   const std::string url = one->peer_urls()[0];
   two->run([&](Transport& transport) {
-    transport.set_peers({{NodeId{1}, {"http://127.0.0.1" + url.substr(url.rfind(':'))}}});
+    transport.set_peers({{NodeId{1}, {host + url.substr(url.rfind(':'))}}});
   });
   two->await_connected(*one);
 }
