@@ -86,3 +86,21 @@ jobs:
             build/*/tests/**/*.log
             build/long/*.log
           retention-days: 14
+
+  # These two build the library alone, and run the README's example as three members.
+  macos:
+    runs-on: macos-26 # std::stop_token needs Xcode 26.
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - run: brew install boost ninja openssl@3 spdlog yaml-cpp
+      - run: tests/consumer/elsewhere.sh
+
+  alpine:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container: alpine:3.22
+    steps:
+      - run: apk add bash boost-dev cmake coreutils g++ git linux-headers openssl-dev samurai spdlog-dev yaml-cpp-dev
+      - uses: actions/checkout@v4
+      - run: tests/consumer/elsewhere.sh

@@ -32,9 +32,12 @@ if(RAFTKIT_POSIX)
 endif()
 
 # The shared libraries and the programs find each other wherever the installation is moved.
-if(RAFTKIT_INSTALL AND raftkit_library_type STREQUAL "SHARED" AND NOT DEFINED CMAKE_INSTALL_RPATH AND NOT APPLE)
+if(RAFTKIT_INSTALL AND raftkit_library_type STREQUAL "SHARED" AND NOT DEFINED CMAKE_INSTALL_RPATH)
   file(RELATIVE_PATH bin_to_lib ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})
   set(CMAKE_INSTALL_RPATH $ORIGIN $ORIGIN/${bin_to_lib})
+  if(APPLE)
+    set(CMAKE_INSTALL_RPATH @loader_path @loader_path/${bin_to_lib})
+  endif()
 endif()
 
 string(LENGTH "${RAFTKIT_SANITIZE}" is_sanitized)  # its commas would split a generator expression

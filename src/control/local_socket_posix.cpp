@@ -2,8 +2,11 @@
 // fail. Such a socket has no permissions, so each side checks the other's user.
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
 #include <fcntl.h>
+#include <filesystem>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "control/local_socket.hpp"
@@ -42,8 +45,17 @@ std::string program_name() {
 
 #else
 
-std::string socket_name(const std::string& directory, const struct stat& /*lock*/) {
+std::string socket_name(const std::string& directory, [[maybe_unused]] const struct stat& lock) {
+#ifdef __APPLE__
+  // A socket's path has at most 103 bytes there, and temporary directories have long ones.
+  std::error_code failed;
+  const std::string whole = std::filesystem::canonical(directory, failed) / "member/control";
+  if (failed || whole.size() < sizeof(sockaddr_un::sun_path))
+    return failed ? directory + "/member/control" : whole;
+  return "/tmp/raftkit-" + std::to_string(lock.st_dev) + "-" + std::to_string(lock.st_ino);
+#else
   return directory + "/member/control";
+#endif
 }
 
 int open_local() {
@@ -51,6 +63,21 @@ int open_local() {
   if (descriptor >= 0) (void)::fcntl(descriptor, F_SETFD, FD_CLOEXEC);
   return descriptor;
 }
+
+#ifdef __APPLE__
+
+OtherSide other_side(int descriptor) {
+  auto user = static_cast<uid_t>(-1);
+  gid_t group = 0;
+  (void)::getpeereid(descriptor, &user, &group);
+  return {user, "user " + std::to_string(user)};
+}
+
+std::string program_name() {
+  return ::getprogname();
+}
+
+#else
 
 /// The permissions of the socket file have kept other users out.
 OtherSide other_side(int /*descriptor*/) {
@@ -60,6 +87,8 @@ OtherSide other_side(int /*descriptor*/) {
 std::string program_name() {
   return {};
 }
+
+#endif
 
 #endif
 

@@ -1,6 +1,7 @@
 #include <cerrno>
 #include <csignal>
 #include <ctime>
+#include <fcntl.h>
 #include <unistd.h>
 
 #include "logging/write_without_signal.hpp"
@@ -8,6 +9,9 @@
 namespace raftkit::logging {
 
 ssize_t write_without_signal(int descriptor, std::string_view text) {
+#ifdef F_SETNOSIGPIPE
+  (void)::fcntl(descriptor, F_SETNOSIGPIPE, 1);  // macOS may send the signal to any thread.
+#endif
   sigset_t signals;
   sigemptyset(&signals);
   sigaddset(&signals, SIGPIPE);

@@ -57,16 +57,22 @@ void tune(tcp::socket& socket, [[maybe_unused]] std::chrono::milliseconds unansw
   const int descriptor = socket.native_handle();
   set(descriptor, IPPROTO_TCP, TCP_NODELAY, 1);
   set(descriptor, SOL_SOCKET, SO_KEEPALIVE, 1);
-#if defined(__linux__) && !defined(RAFTKIT_POSIX)
+#if (defined(__linux__) && !defined(RAFTKIT_POSIX)) || defined(__APPLE__)
   // When nothing is unacknowledged only probes can tell that the other side is gone.
   constexpr int idle_seconds = 5;
   constexpr int interval_seconds = 2;
   constexpr int probes = 3;
   constexpr int unsent_bytes = 128 * 1024;  // With more, the socket stops being writable.
+#ifdef __APPLE__
+  const auto seconds = std::chrono::ceil<std::chrono::seconds>(unanswered);
+  set(descriptor, IPPROTO_TCP, TCP_KEEPALIVE, idle_seconds);
+  set(descriptor, IPPROTO_TCP, TCP_RXT_CONNDROPTIME, static_cast<int>(seconds.count()));
+#else
   set(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, idle_seconds);
+  set(descriptor, IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(unanswered.count()));
+#endif
   set(descriptor, IPPROTO_TCP, TCP_KEEPINTVL, interval_seconds);
   set(descriptor, IPPROTO_TCP, TCP_KEEPCNT, probes);
-  set(descriptor, IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(unanswered.count()));
   set(descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, unsent_bytes);
 #endif
 }

@@ -14,8 +14,8 @@ block cpp >example.cpp
   block cmake
 } >CMakeLists.txt
 cmake -G Ninja -B build "${@:3}"
-cmake --build build --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}"
-if nm --demangle build/example | grep prometheus::; then
+cmake --build build --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(getconf _NPROCESSORS_ONLN)}"
+if nm -C build/example | grep prometheus::; then
   echo "the example needs prometheus-cpp at run time, although it does not use raftkit::prometheus"
   exit 1
 fi
@@ -31,7 +31,10 @@ for n in 1 2 3; do
 done
 # The member prints its answer before it begins to handle SIGTERM, whose bit is 0x4000. The shell that starts it handles
 # SIGTERM too, so the bit counts only after the answer.
-is_waiting() { (("0x$(awk '/^SigCgt/ { print $2 }' "/proc/$1/status")" & 0x4000)); }
+is_waiting() {
+  [ -e /proc/self ] || { sleep 2 && return; } # macOS
+  (("0x$(awk '/^SigCgt/ { print $2 }' "/proc/$1/status")" & 0x4000))
+}
 for n in 1 2 3; do
   for _ in {1..600}; do
     if [ -s "m$n.out" ] && is_waiting "${members[n - 1]}"; then break; fi

@@ -5,7 +5,7 @@
 #   parent  inside a project that has its own targets for the dependencies
 #   conan   through the recipe, without LevelDB
 #   vcpkg   through the overlay port, without LevelDB
-#   macos   only compiles the library and the example, with zig
+#   macos   compiles the library and an example with zig, and links what needs no other library
 # The dependencies are the system's, because the recipes in the registries download their sources. The last three ways take
 # their tool from conda-forge unless it is on the PATH. Nothing is optimised, which would take twice the time.
 set -euo pipefail
@@ -83,10 +83,18 @@ try_macos() {
   ln -s /usr/include/{boost,leveldb,rocksdb,spdlog,fmt,yaml-cpp,prometheus} include
   ln -s /usr/include/openssl/* /usr/include/*-linux-*/openssl/* include/openssl
   cmake -G Ninja -S "$root" -B build -DRAFTKIT_BUILD_TESTS=OFF -DRAFTKIT_BUILD_EXAMPLES=OFF
-  { find build/src -name 'batch_*.cpp' && echo "$root"/{src/storage/leveldb/leveldb_type_info,examples/rocksdb/main}.cpp; } |
-    xargs -t -n 1 -P "$jobs" "$tool" c++ -target aarch64-macos -std=c++20 -w -O0 -g0 -fno-sanitize=all -c -o /dev/null \
-      -I"$root" -I"$root/include" -I"$root/src" -Iinclude -Ibuild/src/testing/generated \
-      -DSPDLOG_COMPILED_LIB -DSPDLOG_FMT_EXTERNAL -DRAFTKIT_VERSION='"0"' -DBOOST_ASIO_HAS_STD_INVOKE_RESULT -DBOOST_NO_CXX98_FUNCTION_BASE
+  local compile=("$tool" c++ -target aarch64-macos -std=c++20 -w -O0 -g0 -fno-sanitize=all -I"$root" -I"$root/include" -I"$root/src" -Iinclude
+    -Ibuild/src/testing/generated -DSPDLOG_COMPILED_LIB -DSPDLOG_FMT_EXTERNAL -DRAFTKIT_VERSION='"0"' -DBOOST_ASIO_HAS_STD_INVOKE_RESULT
+    -DBOOST_NO_CXX98_FUNCTION_BASE)
+  cp "$root"/{src/storage/leveldb/leveldb_type_info,examples/counter/counter,examples/rocksdb/main}.cpp .
+  find build/src ./*.cpp \( -name 'batch_*.cpp' -o -path './*' \) -print0 |
+    xargs -0 -t -I{} -P "$jobs" "${compile[@]}" -c -o {}.o {}
+  mapfile -t objects < <(find build/src -name '*.o' ! -path '*/ctl/*' ! -path '*/inspect/*' ! -path '*/prometheus/*' ! -path '*/rocks/*' ! -path '*/testing/*')
+  "$tool" ar rcs raftkit.a "${objects[@]}"
+  "${compile[@]}" -o raftkit-ctl build/src/ctl/*/*.o raftkit.a
+  # No build of the dependencies for macOS is at hand, so only their symbols may be missing.
+  "${compile[@]}" -o counter counter.cpp.o raftkit.a -Wl,-undefined,dynamic_lookup
+  if "${compile[@]}" -o counter counter.cpp.o raftkit.a 2>&1 | grep 'undefined symbol' | grep raftkit; then exit 1; fi
 }
 
 "try_$4"

@@ -7,6 +7,8 @@ namespace raftkit::storage::posix {
 
 /// Makes the content and the size of the file survive a power loss. Returns 0, or -1 with errno.
 [[nodiscard]] int sync_data(int descriptor);
+/// Makes the entries of a directory durable.
+[[nodiscard]] int sync_entries(int directory);
 
 /// Asks the system to start writing the file's dirty pages, and does not wait. Best effort.
 void start_writeback(int descriptor);

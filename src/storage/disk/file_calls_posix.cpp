@@ -12,6 +12,10 @@ int sync_data(int descriptor) {
   return ::fdatasync(descriptor);
 }
 
+int sync_entries(int directory) {
+  return ::fsync(directory);
+}
+
 void start_writeback(int descriptor) {
   (void)::sync_file_range(descriptor, 0, 0, SYNC_FILE_RANGE_WRITE);
 }
@@ -33,10 +37,15 @@ bool refuses_new_files(const char* directory) {
 
 int sync_data(int descriptor) {
 #ifdef F_FULLFSYNC
-  return ::fcntl(descriptor, F_FULLFSYNC);  // macOS's fsync() leaves the data in the drive's cache.
-#else
-  return ::fsync(descriptor);
+  // macOS's fsync() leaves the data in the drive's cache, but some file systems have only that.
+  if (::fcntl(descriptor, F_FULLFSYNC) == 0) return 0;
+  if (errno != ENOTSUP && errno != ENOTTY && errno != EINVAL) return -1;
 #endif
+  return ::fsync(descriptor);
+}
+
+int sync_entries(int directory) {
+  return sync_data(directory);
 }
 
 void start_writeback(int /*descriptor*/) {}
