@@ -1,4 +1,4 @@
-# `cpack` in the build directory makes the packages for Debian: the library and, with the examples, the server.
+# `cpack` in the build directory makes the packages for Debian: the library, the tools and, with the examples, the server.
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_CONTACT "raftkit's authors <raftkit@localhost>")
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "")  # each has its own
@@ -34,6 +34,20 @@ if(TARGET raftkit-inspect)
   set(CPACK_DEBIAN_RAFTKIT_LIBRARY_PACKAGE_SHLIBDEPS ON)
   set(CPACK_DEBIAN_RAFTKIT_LIBRARY_PACKAGE_CONTROL_EXTRA
       ${CMAKE_CURRENT_LIST_DIR}/libraftkit-dev/preinst ${CMAKE_CURRENT_LIST_DIR}/libraftkit-dev/postrm)
+
+  list(APPEND CPACK_COMPONENTS_ALL raftkit_tools)
+  set(CPACK_DEBIAN_RAFTKIT_TOOLS_PACKAGE_NAME raftkit-tools)
+  set(CPACK_DEBIAN_RAFTKIT_TOOLS_PACKAGE_SECTION admin)
+  set(CPACK_DEBIAN_RAFTKIT_TOOLS_PACKAGE_SHLIBDEPS ON)
+  set(CPACK_DEBIAN_RAFTKIT_TOOLS_DESCRIPTION "tools for the operators of services on raftkit
+raftkit-ctl shows and operates the cluster of a running member, and
+raftkit-inspect verifies backups and the data of a stopped one.")
+  # The other two packages have the tools too, so that each can be installed from a single file.
+  foreach(field IN ITEMS PROVIDES REPLACES)
+    set(CPACK_DEBIAN_RAFTKIT_LIBRARY_PACKAGE_${field} raftkit-tools)
+    set(CPACK_DEBIAN_RAFTKIT_SERVER_PACKAGE_${field} raftkit-tools)
+  endforeach()
+  set(CPACK_DEBIAN_RAFTKIT_TOOLS_PACKAGE_CONFLICTS "libraftkit-dev, kvstore")
 endif()
 
 if(RAFTKIT_BUILD_EXAMPLES)
@@ -44,8 +58,8 @@ if(RAFTKIT_BUILD_EXAMPLES)
   set(CPACK_DEBIAN_RAFTKIT_SERVER_DESCRIPTION "replicated key-value store with etcd's v3 API
 This package runs one member of a kvstore cluster as a systemd service.
 kvstore works with etcd's clients and accepts etcd's options, which are set in
-/etc/default/kvstore. The package also contains raftkit-inspect, which
-verifies the data of a stopped member.")
+/etc/default/kvstore. The package also contains raftkit-ctl, which shows the
+cluster, and raftkit-inspect, which verifies the data of a stopped member.")
   set(CPACK_DEBIAN_RAFTKIT_SERVER_PACKAGE_DEPENDS adduser)
   set(CPACK_DEBIAN_RAFTKIT_SERVER_PACKAGE_RECOMMENDS etcd-client)
   set(CPACK_DEBIAN_RAFTKIT_SERVER_PACKAGE_SHLIBDEPS ON)

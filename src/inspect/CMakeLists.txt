@@ -9,8 +9,8 @@ add_executable(raftkit-inspect main.cpp)
 target_link_libraries(raftkit-inspect PRIVATE raftkit::inspect raftkit_warnings)
 target_compile_definitions(raftkit-inspect PRIVATE RAFTKIT_VERSION="${PROJECT_VERSION}")
 if(RAFTKIT_INSTALL)
-  # Both Debian packages have it. A plain installation needs it once.
-  foreach(component IN ITEMS "raftkit_library" "raftkit_server;EXCLUDE_FROM_ALL")
+  # All Debian packages have it. A plain installation needs it once.
+  foreach(component IN ITEMS "raftkit_library" "raftkit_server;EXCLUDE_FROM_ALL" "raftkit_tools;EXCLUDE_FROM_ALL")
     install(TARGETS raftkit-inspect DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT ${component})
     install(FILES raftkit-inspect.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT ${component})
   endforeach()

@@ -52,7 +52,7 @@ def start_compose(runtime: Runtime) -> list[Container]:
         check = ["env", "http_proxy=http://127.0.0.1:9", "no_proxy=127.0.0.1", *service["healthcheck"]["test"][1:]]
         wait_until(f"{name} is healthy", lambda: members[name].execute(*check).returncode == 0)
         version = service["image"].partition(":")[2]
-        expect(shell(members[name], "etcdctl endpoint health --cluster; raftkit-inspect --version"), version)
+        expect(shell(members[name], "etcdctl endpoint health --cluster; raftkit-ctl --version; raftkit-inspect --version"), version)
     return list(members.values())
 
 

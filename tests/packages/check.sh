@@ -24,18 +24,29 @@ files_of "${server[0]}" >"$scratch/found"
 compare "files of the server" <<'END'
 ./etc/default/kvstore
 ./usr/bin/kvstore
+./usr/bin/raftkit-ctl
 ./usr/bin/raftkit-inspect
 ./usr/lib/systemd/system/kvstore.service
 ./usr/share/bash-completion/completions/kvstore
+./usr/share/bash-completion/completions/raftkit-ctl
 ./usr/share/doc/kvstore/copyright
 ./usr/share/doc/kvstore/kvstore.yaml
 ./usr/share/kvstore/alerts.yml
 ./usr/share/kvstore/grafana.json
 ./usr/share/man/man1/kvstore.1.gz
+./usr/share/man/man1/raftkit-ctl.1.gz
 ./usr/share/man/man1/raftkit-inspect.1.gz
 END
 dpkg-deb --info "${server[0]}" conffiles >"$scratch/found"
 compare "files that an operator edits" <<</etc/default/kvstore
+
+files_of "$scratch"/raftkit-tools_*.deb >"$scratch/found"
+printf './usr/%s\n' bin/raftkit-{ctl,inspect} share/{bash-completion/completions/raftkit-ctl,doc/raftkit-tools/copyright} \
+  share/man/man1/raftkit-{ctl,inspect}.1.gz | compare "files of the tools"
+if dpkg-deb --field "$scratch"/raftkit-tools_*.deb Depends | grep -e -dev; then
+  echo "the tools need a development package"
+  exit 1
+fi
 
 files_of "${library[0]}" | sed -n '/api.\(index\|classraftkit_1_1Node\).html/p' >"$scratch/found"
 printf './usr/share/doc/libraftkit-dev/api/%s.html\n' classraftkit_1_1Node index | compare "pages of the API reference, which needs doxygen"

@@ -87,10 +87,11 @@ def try_server(host):
 
 def try_library(host):
     """A project outside links it in three ways: tests/consumer does, with the installed files."""
+    host.expect(f"{APT} ./packages/raftkit-tools_*.deb && raftkit-ctl --version && raftkit-inspect --version", seconds=INSTALL_SECONDS)
     host.expect(f"{APT} ./packages/libraftkit-dev_*.deb {' '.join(TOOLS)}", seconds=INSTALL_SECONDS)
     # Both packages have raftkit-inspect, and it stays while one of them is installed.
     host.expect(f"raftkit-inspect --version && {APT} ./packages/kvstore_*.deb", seconds=INSTALL_SECONDS)
-    host.expect("apt-get remove --yes libraftkit-dev && raftkit-inspect --version")
+    host.expect("apt-get remove --yes libraftkit-dev && raftkit-ctl --version && raftkit-inspect --version")
     host.expect(f"{APT} ./packages/libraftkit-dev_*.deb && apt-get purge --yes kvstore </dev/null && raftkit-inspect --version")
     host.expect("cd /usr/share/doc/libraftkit-dev/docs && ls embedding.md ../include/raftkit/node.hpp")
     host.expect("tests/consumer/run.sh --installed /tmp/consumer", "all consumers work", seconds=INSTALL_SECONDS)
@@ -142,7 +143,7 @@ def fetch_debian(packages):
         made = subprocess.run(
             ["mmdebstrap", "--variant=minbase", "--include=systemd,systemd-sysv", "--skip=cleanup/apt",
              f"--customize-hook=mkdir $1/new && cp {packages}/*.deb $1/new",
-             f"--customize-hook=chroot $1 sh -c '{APT} --download-only /new/*.deb {' '.join(TOOLS)}'",
+             f"--customize-hook=chroot $1 sh -c '{APT} --download-only /new/kvstore_*.deb /new/lib*.deb {' '.join(TOOLS)}'",
              "--customize-hook=rm -r $1/new", "bookworm", CACHE / "tree", sources], stdout=log, stderr=log, check=False)
     if made.returncode != 0:
         sys.exit(f"that failed, see {CACHE}/log")

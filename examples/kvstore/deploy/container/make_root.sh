@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Collects the files of the image: the programs, the libraries that they load, and their licences. The Containerfile runs it.
-# usage: make_root.sh DIRECTORY [DIRECTORY-OF-THE-PROGRAMS]
+# usage: make_root.sh DIRECTORY [DIRECTORY-OF-THE-PROGRAMS [FURTHER-PROGRAM...]]
 set -euo pipefail
 root=${1:?usage: make_root.sh DIRECTORY}
 
@@ -10,7 +10,8 @@ install --directory --owner=65532 --group=65532 "$root/var/lib/kvstore" # A new 
 echo 'kvstore:x:65532:65532::/var/lib/kvstore:/bin/sh' >"$root/etc/passwd"
 echo 'kvstore:x:65532:' >"$root/etc/group"
 
-install --strip "${2:-build/release/bin}"/{kvstore,raftkit-inspect} /usr/bin/etcdctl /bin/busybox "$root/bin"
+programs=(kvstore raftkit-ctl raftkit-inspect "${@:3}")
+install --strip "${programs[@]/#/${2:-build/release/bin}/}" /usr/bin/etcdctl /bin/busybox "$root/bin"
 mapfile -t libraries < <(ldd "$root"/bin/* | grep -oP '\s\K/\S+' | sort --unique)
 cp --parents --dereference --recursive "${libraries[@]}" /etc/os-release /usr/share/common-licenses "$root"
 for applet in $(busybox --list); do
