@@ -42,14 +42,17 @@ class Counter final : public StateMachine {
 
 int main(int argc, char** argv) {
   LaunchOptions options;
+  options.control.notifies_systemd = true;
   if (const auto status = start_program(options, argc, argv)) return *status;
   options.state_machine = [](const StateMachineHome&) { return std::make_unique<Counter>(); };
 
-  const auto service = Service::start(options);
+  auto service = Service::start(options);
   if (!service) return report(*options.log_sink, service.error());
-  for (std::string number; std::cin >> number;) {
-    const auto done = service->propose(Bytes::copy_of(number));
-    std::cout << (done ? std::string(done->result.view()) : "failed: " + done.error().message())
-              << std::endl;
-  }
+  return service->run_with_input([&](std::istream& input) {
+    for (std::string number; input >> number;) {
+      const auto done = service->propose(Bytes::copy_of(number));
+      std::cout << (done ? std::string(done->result.view()) : "failed: " + done.error().message())
+                << std::endl;
+    }
+  });
 }

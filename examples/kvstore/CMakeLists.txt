@@ -25,7 +25,7 @@ endfunction()
 
 kvstore_layer(platform
   SOURCES platform/container_linux.cpp platform/heap_linux.cpp platform/memory_pool.cpp
-          platform/process_usage_linux.cpp platform/service_manager_linux.cpp
+          platform/process_usage_linux.cpp
           platform/tcp_socket_linux.cpp platform/thread_name_linux.cpp platform/thread_pool.cpp platform/unix_socket_linux.cpp
   LIBRARIES raftkit::raftkit)
 kvstore_layer(encoding SOURCES encoding/base64.cpp LIBRARIES raftkit::raftkit)

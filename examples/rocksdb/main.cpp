@@ -26,13 +26,16 @@ raftkit::Result<std::string> answer(const raftkit::Replica& replica, std::string
 
 int main(int argc, char** argv) {
   raftkit::LaunchOptions options;
+  options.control.notifies_systemd = true;
   if (const auto status = raftkit::start_program(options, argc, argv)) return *status;
   options.state_machine = [](const auto& home) { return std::make_unique<WordCounts>(home); };
 
-  const auto service = raftkit::Service::start(options);
+  auto service = raftkit::Service::start(options);
   if (!service) return raftkit::report(*options.log_sink, service.error());
-  for (std::string word; std::cin >> word;) {
-    const auto count = answer(*service, word);
-    std::cout << (count ? *count : "error: " + count.error().message()) << std::endl;
-  }
+  return service->run_with_input([&](std::istream& input) {
+    for (std::string word; input >> word;) {
+      const auto count = answer(*service, word);
+      std::cout << (count ? *count : "error: " + count.error().message()) << std::endl;
+    }
+  });
 }

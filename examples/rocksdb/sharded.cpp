@@ -74,6 +74,7 @@ Answer answer(raftkit::Service& host, const std::string& line) {
 int main(int argc, char** argv) {
   raftkit::HostLaunchOptions options;
   options.placement = {.groups = kGroups, .replicas = 3};
+  options.control.notifies_systemd = true;
   if (const auto status = raftkit::start_program(options, argc, argv)) return *status;
   options.state_machine = [](raftkit::GroupId, const auto& home) {
     return std::make_unique<WordCounts>(home);
@@ -81,9 +82,11 @@ int main(int argc, char** argv) {
 
   auto host = raftkit::Service::start(options);
   if (!host) return raftkit::report(*options.log_sink, host.error());
-  for (std::string line; std::getline(std::cin >> std::ws, line);) {
-    line.erase(line.find_last_not_of(" \t\r") + 1);
-    const Answer said = answer(*host, line);
-    std::cout << (said ? *said : "error: " + said.error().message()) << std::endl;
-  }
+  return host->run_with_input([&](std::istream& input) {
+    for (std::string line; std::getline(input >> std::ws, line);) {
+      line.erase(line.find_last_not_of(" \t\r") + 1);
+      const Answer said = answer(*host, line);
+      std::cout << (said ? *said : "error: " + said.error().message()) << std::endl;
+    }
+  });
 }

@@ -39,13 +39,18 @@ using StateMachineFactory =
 using LogFactory = std::function<Result<std::unique_ptr<LogStorage>>(storage::Disk& disk,
                                                                      const std::string& directory)>;
 
-/// What an operator may do with raftkit-ctl, which docs/control.md describes.
+/// What an operator may do with raftkit-ctl, which docs/control.md describes, and what systemd
+/// learns.
 struct ControlOptions {
   /// Whether the member opens the tool's local socket, and takes its commands from other members.
   bool is_enabled = true;
   /// Decides on each command by its name, such as "remove". The operator sees the message of an
   /// error. Several threads may call it at once. If it is empty, all commands are permitted.
   std::function<Result<void>(std::string_view command)> permit = {};
+  /// Whether the member reports its start, its readiness and its stop to systemd, and keeps the
+  /// unit's watchdog content. Leave it off if the program notifies systemd itself. The flag
+  /// --notify-systemd of start_program() sets it.
+  bool notifies_systemd = false;
 };
 
 /// The options with which launch() or Service::start() starts a member.

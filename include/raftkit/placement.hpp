@@ -44,14 +44,18 @@ struct PlacementOptions {
   /// up. On a disk that it shares, a host needs no more free space than its own data take, or 1
   /// GiB.
   std::uint32_t max_disk_use = 85;
+  /// Peer URLs, separated by commas, at which hosts of the cluster can be found. A name may stand
+  /// for all of them. A new host that --initial-cluster does not name joins through these URLs, so
+  /// all hosts can have one command line. Any host looks there while it is out of touch.
+  std::string find_hosts = {};
 
   /// Checks the options, and changes none.
   ///
   /// Errors:
   /// - invalid_option: The message names the field, its value and the bound.
   [[nodiscard]] Result<void> validate() const;
-  /// Adds --zone, --machine, --replace-after, --max-moves and --max-disk-use to a program's own
-  /// table. The start_program() that takes HostLaunchOptions does that by itself.
+  /// Adds --zone, --machine, --replace-after, --max-moves, --max-disk-use and --find-hosts to a
+  /// program's own table. The start_program() that takes HostLaunchOptions does that by itself.
   void add_flags(config::OptionTable& table);
 };
 

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <iosfwd>
 #include <memory>
 #include <optional>
 #include <string>
@@ -438,9 +439,13 @@ class Service : public Replica {
   ~Service();
 
   /// Blocks until SIGINT or SIGTERM arrives or the service fails, and then stops it. The exit
-  /// status that it returns, and the other signals, are those of raftkit::run_until_signal(). No
-  /// other call of this class handles signals. Call it at most once.
+  /// status that it returns, and the other signals, are those of raftkit::run_until_signal(). Only
+  /// this call and run_with_input() handle signals. Call one of them, and at most once.
   [[nodiscard]] int run_until_signal();
+  /// Does the same for a program that reads its standard input. It calls `read` on this thread with
+  /// a stream of that input, and returns when `read` does. A signal or a failure of the service
+  /// ends the stream. Under systemd, and as process 1 of a container, nothing else ends it.
+  [[nodiscard]] int run_with_input(const std::function<void(std::istream&)>& read);
 
   /// Keeps Membership::level from rising above `level`, or ends that hold, as Node::hold_level() or
   /// Host::hold_level() does.

@@ -137,6 +137,8 @@ struct RemoteCluster {
   Membership membership;
   /// The ID of the Host that has answered. It is 0 for a single member, and before raftkit 0.6.0.
   NodeId host = {};
+  /// The peer URLs of that host. They are empty before raftkit 0.7.0.
+  std::vector<std::string> host_urls = {};
 
   /// Compares the clusters, whichever hosts have answered.
   friend bool operator==(const RemoteCluster& left, const RemoteCluster& right) {

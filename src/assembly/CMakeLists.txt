@@ -5,15 +5,16 @@ endif()
 # This target also has the layers that only it uses, and the one above it.
 set(placement cluster_backup)
 set(control control explain listener local_socket local_socket_posix operation operation_group operation_host
-            operation_member operations own_metrics protocol show status_page status_port table target tool_disk vitals)
-set(service replica running_service service service_calls service_cluster)
+            operation_member operations own_metrics protocol readiness show status_page status_port table target tool_disk vitals)
+set(service replica running_service service service_calls service_cluster standard_input)
 foreach(layer IN ITEMS placement control service)
   list(TRANSFORM ${layer} REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/${layer}/\\0.cpp")
 endforeach()
 raftkit_layer(assembly
   SOURCES admission.cpp advertised_urls.cpp backup_task.cpp data_directory.cpp first_start.cpp forced_cluster.cpp
-          host_directory.cpp identity.cpp initialisation.cpp launch.cpp launch_host.cpp listen.cpp listen_probe.cpp
-          log_kinds.cpp log_place.cpp placed_host.cpp program.cpp seeding.cpp signal_backups.cpp source_seed.cpp witness.cpp
+          host_directory.cpp host_search.cpp identity.cpp initialisation.cpp launch.cpp launch_host.cpp listen.cpp listen_probe.cpp
+          log_kinds.cpp log_place.cpp placed_host.cpp program.cpp seeding.cpp service_manager_posix.cpp signal_backups.cpp
+          source_seed.cpp supervisor.cpp witness.cpp
           ${service} ${placement} ${control}
   PUBLIC raftkit::runtime raftkit::config
   PRIVATE raftkit::logging ${stores} raftkit::transport raftkit::wire)

@@ -313,14 +313,8 @@ Result<Identity> plan_host(const config::MemberOptions& options,
       .cluster = *cluster, .member = draw_host_id(), .store = draw_store_id(), .is_host = true};
 }
 
-std::vector<PeerAddress> hosts_to_join(const config::MemberOptions& options,
-                                       const PeerAccess& peers) {
-  if (!is_joining(options)) return {};
-  for (const std::string& url : urls_to_ask(options)) {
-    const auto known = peers.members({url}, kProbeTimeout);
-    if (known && known->host != NodeId{0}) return {{known->host, {url}}};
-  }
-  return {};
+std::vector<std::string> urls_to_join(const config::MemberOptions& options) {
+  return is_joining(options) ? urls_to_ask(options) : std::vector<std::string>();
 }
 
 void await_own_names(const config::MemberOptions& options, LogSink& log) {

@@ -61,8 +61,7 @@ struct FirstStart {
 /// --initial-cluster because a name is not in DNS yet.
 void await_own_names(const config::MemberOptions& options, LogSink& log);
 
-/// Returns a running host that the options of a joining host name, if there is one. Blocks.
-[[nodiscard]] std::vector<PeerAddress> hosts_to_join(const config::MemberOptions& options,
-                                                     const PeerAccess& peers);
+/// Returns the URLs at which a joining host looks for its cluster, and none for a founder.
+[[nodiscard]] std::vector<std::string> urls_to_join(const config::MemberOptions& options);
 
 }  // namespace raftkit::assembly

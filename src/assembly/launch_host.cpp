@@ -8,6 +8,7 @@
 #include "assembly/data_directory.hpp"
 #include "assembly/first_start.hpp"
 #include "assembly/host_directory.hpp"
+#include "assembly/host_search.hpp"
 #include "assembly/placed_host.hpp"
 #include "assembly/startup.hpp"
 #include "base/no_throw.hpp"
@@ -64,6 +65,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     // A failure before open_directory() leaves the data of a single member as they were.
     auto done = refuse_options_of_one_group(options_);
     if (done && options_.placement) done = check_placement();
+    if (done && options_.placement) done = choose_role();
     if (done) done = open_member();
     if (done) done = find_identity();
     if (done) done = choose_settings();
@@ -102,6 +104,31 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     return Error(Errc::invalid_option, "HostLaunchOptions::placement needs `state_machine`");
   }
 
+  /// With --find-hosts, a host that --initial-cluster does not name joins.
+  Result<void> choose_role() {
+    config::MemberOptions& member = options_.member;
+    const std::string& given = options_.placement.value().find_hosts;
+    if (given.empty()) return {};
+    const auto urls = config::parse_url_list(given);
+    if (!urls) return assembly::in_context("--find-hosts", urls.error());
+    search_urls_ = config::texts(*urls);
+    const auto founders = config::parse_initial_cluster(member.initial_cluster);
+    if (!founders) return assembly::in_context("--initial-cluster", founders.error());
+    const bool founds =
+        member.initial_cluster != config::kDefaultInitialCluster && founders->contains(member.name);
+    if (!founds && member.initial_join.empty()) member.initial_join = *urls;
+    return {};
+  }
+
+  /// Returns the cluster of the first host that answers. The ordinary join says why none does.
+  std::optional<ClusterId> find_cluster() {
+    if (options_.cluster || options_.transport || !options_.placement) return options_.cluster;
+    const auto found = assembly::find_hosts(assembly::urls_to_join(options_.member), peers());
+    if (found.empty()) return {};
+    contacts_ = assembly::hosts_of(found.front().cluster, found);
+    return found.front().cluster;
+  }
+
   Result<void> find_identity() {
     std::string& token = options_.member.initial_cluster_token;
     const std::string given_token = token;
@@ -117,7 +144,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
       token = given_token + assembly::token_suffix(disk_, options_.member);
       assembly::await_own_names(options_.member, *options_.log_sink);
       auto planned =
-          assembly::plan_host(options_.member, peers(), options_.cluster, *options_.log_sink);
+          assembly::plan_host(options_.member, peers(), find_cluster(), *options_.log_sink);
       if (!planned) return std::move(planned).error();
       identity_ = *std::move(planned);
       return {};
@@ -164,7 +191,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     if (auto added = assembly::add_cluster_backup(disk_, options_.member, setup_); !added)
       return added;
     if (setup_.balances_leaders) host_options_.balance_leaders = false;
-    if (!options_.transport) setup_.contacts = assembly::hosts_to_join(options_.member, peers());
+    if (!options_.transport) plan_search();
     if (!is_new_ || !setup_.contacts.empty() || !setup_.founding_hosts.empty())
       return assembly::remember_contacts(disk_, options_.member, is_new_, setup_.contacts);
     return Error(Errc::peer_unreachable,
@@ -172,6 +199,18 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
                                       "PlacementOptions::founders to join"
                                     : "no host of raftkit 0.6.0 or later answers at "
                                       "--initial-join: check the URL, and start again");
+  }
+
+  /// A host keeps looking whenever it is out of touch, because all addresses may have changed.
+  void plan_search() {
+    const std::vector<std::string> to_join = assembly::urls_to_join(options_.member);
+    setup_.contacts = std::move(contacts_);
+    if (setup_.contacts.empty() && (is_new_ || options_.tunnel != nullptr))
+      setup_.contacts =
+          assembly::hosts_of(identity_->cluster, assembly::find_hosts(to_join, peers()));
+    if (search_urls_.empty()) search_urls_ = to_join;
+    if (!search_urls_.empty() && options_.tunnel == nullptr)
+      setup_.find_hosts = assembly::searching(search_urls_, peers(), identity_->cluster);
   }
 
   Result<HostParts> open_directory() {
@@ -225,6 +264,8 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   TransportFactory transport_;
   HostOptions host_options_;
   placement::Setup setup_;
+  std::vector<std::string> search_urls_;
+  std::vector<PeerAddress> contacts_;
 };
 
 GroupOptions HostInstance::group_options() const {

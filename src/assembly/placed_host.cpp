@@ -57,6 +57,12 @@ void PlacementOptions::add_flags(config::OptionTable& table) {
                      "some up.",
              .is_replaceable = true},
             config::bind(max_disk_use, {1, 100}));
+  table.add({.name = "find-hosts",
+             .group = "Placement",
+             .help = "Peer URLs at which hosts of the cluster can be found, such as a name for all "
+                     "of them. A new host that --initial-cluster does not name joins there.",
+             .is_replaceable = true},
+            config::bind_plain(find_hosts));
 }
 
 namespace assembly {

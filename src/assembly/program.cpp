@@ -4,9 +4,11 @@
 #include <chrono>
 #include <csignal>
 #include <cstdio>
+#include <fcntl.h>
 #include <optional>
 #include <stop_token>
 #include <thread>
+#include <unistd.h>
 #include <vector>
 
 #include <boost/asio/post.hpp>
@@ -41,6 +43,19 @@ bool has_handler(int signal) {
   struct sigaction action = {};
   return sigaction(signal, nullptr, &action) == 0 && action.sa_handler != SIG_DFL &&
          action.sa_handler != SIG_IGN;
+}
+
+/// Without a terminal that could hang up, SIGHUP asks for a reload, and there is nothing to reload.
+/// A child would inherit SIG_IGN, but not a handler.
+void survive_reloads() {
+  const int terminal = ::open("/dev/tty", O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  if (terminal >= 0) (void)::close(terminal);
+  struct sigaction action = {};
+  if (terminal >= 0 || sigaction(SIGHUP, nullptr, &action) != 0 || action.sa_handler != SIG_DFL)
+    return;
+  action.sa_handler = [](int) {};
+  action.sa_flags = SA_RESTART;
+  (void)sigaction(SIGHUP, &action, nullptr);
 }
 
 void repair_on_signal(Node& node) {
@@ -121,6 +136,10 @@ std::optional<int> start_plain_program(Options& options, int argc, const char* c
                              .version_text = "raftkit " + version + "\n",
                              .has_backup_options = std::is_same_v<Options, LaunchOptions>});
   config::add_member_options(table, options.member);
+  table.add({.name = "notify-systemd",
+             .group = "Member",
+             .help = "Report readiness to systemd, as a unit with Type=notify expects."},
+            config::bind(options.control.notifies_systemd));
   if constexpr (std::is_same_v<Options, HostLaunchOptions>) {
     if (options.placement) {
       options.placement->add_flags(table);
@@ -146,6 +165,7 @@ ProgramStart start_program(const config::OptionTable& table,
       config::parse(table, config::arguments_of(argc, argv), config::process_environment());
   if (const auto* stop = std::get_if<config::Stop>(&outcome)) return {nullptr, print(*stop)};
   ignore_signals_of_failed_writes();
+  survive_reloads();
   // A request for a backup must not kill a member that is still starting.
   if (!member.backup_file.empty()) (void)std::signal(SIGUSR1, SIG_IGN);
   auto log = logging::make_log_sink({member.log_level, member.log_outputs, member.logger});

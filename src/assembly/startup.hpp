@@ -48,6 +48,7 @@ class Startup {
   /// Checks the options and the peer port, locks the data directory, and prepares TLS.
   Result<void> open_member() {
     auto done = complete_and_validate();
+    if (done && options_.control.notifies_systemd) control_->notify_systemd(options_.log_sink);
     if (done) done = control_->listen(options_.member, options_.log_sink, options_.metrics);
     if (done && opens_peer_port_) done = check_peer_port();
     if (done) done = take_directory();

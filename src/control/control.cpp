@@ -9,6 +9,7 @@ namespace raftkit::control {
 
 /// The replies of the last operations are sent before the thread ends.
 Control::~Control() {
+  if (supervisor_ != nullptr) supervisor_->stopping();
   if (port_) port_->stop();
   if (operations_ != nullptr) operations_->close();
   if (!thread_.joinable()) return;
@@ -21,11 +22,26 @@ Result<void> Control::listen(const config::MemberOptions& member,
                              std::shared_ptr<MetricsSink>& metrics) {
   if (member.listen_status_urls.empty()) return {};
   if (metrics == nullptr) metrics = make_own_metrics();
-  return port_.emplace(io_.get_executor()).listen(member, log);
+  auto done = port_.emplace(io_.get_executor()).listen(member, log);
+  if (done) start_thread();
+  return done;
 }
 
-void Control::start(const Target& target) {
-  if (!target.options.is_enabled && !port_) return;
+void Control::notify_systemd(const std::shared_ptr<LogSink>& log) {
+  supervisor_ = std::make_shared<Supervisor>(log);
+  supervisor_->starting("reading the data directory, or looking for the cluster", true);
+}
+
+void Control::start_thread() {
+  if (thread_.joinable()) return;
+  thread_ = std::thread([this] { io_.run(); });
+  base::set_thread_name(thread_, "raft-control");
+}
+
+void Control::start(Target target) {
+  if (!target.options.is_enabled && !port_ && supervisor_ == nullptr) return;
+  target.readiness =
+      std::make_shared<Readiness>(target.host != nullptr && target.host->stored_groups().empty());
   const auto attempt = [&](const auto& step) {
     const Result<void> done = base::no_throw(Errc::io_error, step);
     if (done || done.error() == Errc::not_found) return;
@@ -40,12 +56,29 @@ void Control::start(const Target& target) {
   if (port_) port_->attach(target);
   if (target.options.is_enabled) attempt([&] { return open_socket(target.data_directory); });
   keep_up(target);
+  if (supervisor_ != nullptr) report_start(target);
   attempt([this] {
-    thread_ = std::thread([this] { io_.run(); });
-    base::set_thread_name(thread_, "raft-control");
+    start_thread();
     return Result<void>();
   });
   if (!thread_.joinable()) socket_.reset();
+}
+
+/// It does not wait for the event loop, because this thread also carries the probes.
+void Control::report_start(const Target& target) {
+  const auto is_ready = std::make_shared<std::atomic<bool>>(false);
+  target.engine->in_strand({nullptr, [target, is_ready, weak = std::weak_ptr(supervisor_)] {
+                              const auto supervisor = weak.lock();
+                              if (supervisor == nullptr || target.engine->is_finished()) return;
+                              const auto wait = target.make_report().start;
+                              *is_ready = !wait;
+                              wait ? supervisor->starting(wait->text, wait->may_progress)
+                                   : supervisor->ready(target.engine->strand());
+                            }});
+  start_timer_.expires_after(std::chrono::milliseconds(250));
+  start_timer_.async_wait([this, target, is_ready](error_code cancelled) {
+    if (!cancelled && !*is_ready) report_start(target);
+  });
 }
 
 /// Another process may have held the socket's name at the start.

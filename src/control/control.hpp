@@ -7,6 +7,8 @@
 
 #include <boost/asio/io_context.hpp>
 
+#include "raftkit/supervisor.hpp"
+
 #include "control/operations.hpp"
 #include "control/status_port.hpp"
 
@@ -23,20 +25,27 @@ class Control {
   Control& operator=(Control&&) = delete;
   ~Control();
 
-  /// Opens the status port if the options name one, and then sets `metrics` if that is null. It
-  /// writes nothing, so a first start that fails here can be repeated.
+  /// Opens the status port if the options name one, and then sets `metrics` if that is null. The
+  /// probes answer from now on. It writes nothing, so a first start that fails here can be
+  /// repeated.
   [[nodiscard]] Result<void> listen(const config::MemberOptions& member,
                                     const std::shared_ptr<LogSink>& log,
                                     std::shared_ptr<MetricsSink>& metrics);
+  /// Begins to tell systemd about the start.
+  void notify_systemd(const std::shared_ptr<LogSink>& log);
   /// Logs a warning if it fails.
-  void start(const Target& target);
+  void start(Target target);
 
  private:
   [[nodiscard]] Result<void> open_socket(const std::string& data_directory);
   void keep_up(const Target& target);
+  void report_start(const Target& target);
+  void start_thread();
 
   boost::asio::io_context io_;
   boost::asio::steady_timer timer_{io_};
+  boost::asio::steady_timer start_timer_{io_};
+  std::shared_ptr<Supervisor> supervisor_;
   std::shared_ptr<Operations> operations_;
   std::optional<StatusPort> port_;
   std::optional<Listener> socket_;

@@ -100,6 +100,12 @@ struct HostDetails {
   }
 };
 
+/// What a member waits for before it is ready for the first time.
+struct StartWait {
+  std::string text;
+  bool may_progress = false;  ///< by this member's own work
+};
+
 struct HostReport {
   std::map<NodeId, Member> hosts;  ///< the names and URLs of this host, and of those of its groups
   std::map<GroupId, ReplicaReport> replicas;
@@ -108,9 +114,10 @@ struct HostReport {
   bool has_failed = false;
   std::uint64_t log_bytes = 0;
   HostDetails details = {};
+  std::optional<StartWait> start = {};  ///< It is not sent to other hosts.
 
   static auto fields(auto& self) {
-    auto& [hosts, replicas, events, problem, has_failed, log_bytes, details] = self;
+    auto& [hosts, replicas, events, problem, has_failed, log_bytes, details, start] = self;
     return std::tie(hosts, replicas, events, problem, has_failed, log_bytes, details);
   }
 };

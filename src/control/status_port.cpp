@@ -20,7 +20,7 @@ HttpResponse response(unsigned status,
       status,
       {{"Content-Type", type + "; charset=utf-8"},
        {"Cache-Control", "no-store"},
-       {"Allow", "GET, HEAD"},
+       {"Allow", "GET, HEAD, OPTIONS"},
        {"X-Content-Type-Options", "nosniff"},
        {"Content-Security-Policy",
         "default-src 'none'; script-src 'self'; connect-src 'self'; style-src 'unsafe-inline'"}},
@@ -47,7 +47,10 @@ Result<void> StatusPort::listen(const config::MemberOptions& member,
   if (auto valid = config::check_listen_urls("listen-status-urls", member.listen_status_urls, true);
       !valid)
     return valid;
-  for (const config::Url& url : member.listen_status_urls) {
+  std::vector<config::Url> urls = member.listen_status_urls;
+  std::stable_partition(
+      urls.begin(), urls.end(), [](const auto& url) { return transport::opens_early(url.host()); });
+  for (const config::Url& url : urls) {
     auto acceptor = raftkit::listen(executor_, url, "listen-status-urls");
     if (!acceptor) return std::move(acceptor).error();
     listeners_.emplace_back(*std::move(acceptor),
@@ -79,8 +82,9 @@ void StatusPort::enqueue(const transport::HttpRequest& request,
       [this, path = request.target, method = request.method, client] {
         if (client.expired()) return;
         const auto made = base::no_throw(Errc::io_error, [&]() -> Result<HttpResponse> {
-          return method == "GET" || method == "HEAD" ? answer(path)
-                                                     : response(405, "this port is read-only\n");
+          return method == "GET" || method == "HEAD" || method == "OPTIONS"
+                     ? answer(path)
+                     : response(405, "this port is read-only\n");
         });
         std::string text = to_text(made ? *made : response(500, made.error().message()));
         if (method == "HEAD") text.resize(text.find("\r\n\r\n") + 4);
@@ -93,6 +97,8 @@ void StatusPort::enqueue(const transport::HttpRequest& request,
 HttpResponse StatusPort::answer(const std::string& path) {
   if (path == "/") return response(200, kPageHtml, "text/html");
   if (path == "/page.js") return response(200, kPageScript, "text/javascript");
+  if (!is_attached_)
+    return path == "/livez" ? response(200, "ok\n") : response(503, "the member is starting\n");
   if (path == "/livez" || path == "/readyz") return probe(path);
   if (path != "/status.json" && path != "/metrics")
     return response(404, "this port serves /, /status.json, /livez, /readyz and /metrics\n");
@@ -108,15 +114,12 @@ HttpResponse StatusPort::answer(const std::string& path) {
       200, target_.engine->metrics().prometheus_text() + gauge_, "text/plain; version=0.0.4");
 }
 
-/// One group without a leader must not take all its hosts out of a load balancer.
 HttpResponse StatusPort::probe(const std::string& path) const {
   const auto own = target_.fetch_report(stop_.get_token());
   if (!own || own->has_failed)
     return response(503, (own ? "the member has failed" : own.error().message()) + "\n");
-  const bool is_ready =
-      own->replicas.empty() ||
-      std::ranges::any_of(own->replicas, [](const auto& each) { return each.second.is_ready; });
-  return path == "/livez" || is_ready
+  if (path == "/readyz" && own->start) return response(503, own->start->text + "\n");
+  return path == "/livez" || still_serves(*own)
              ? response(200, "ok\n")
              : response(503, "no replica here is sound and has a leader\n");
 }

@@ -1,6 +1,7 @@
 // The read-only HTTP server for the status page, the probes and the metrics.
 #pragma once
 
+#include <atomic>
 #include <list>
 #include <utility>
 
@@ -20,8 +21,11 @@ class StatusPort {
   /// Errors: address_unavailable · invalid_option.
   [[nodiscard]] Result<void> listen(const config::MemberOptions& member,
                                     const std::shared_ptr<LogSink>& log);
-  /// Call it before the control thread starts.
-  void attach(Target target) { target_ = std::move(target); }
+  /// Until this call, which any thread may make once, the port answers that the member is starting.
+  void attach(Target target) {
+    target_ = std::move(target);
+    is_attached_ = true;
+  }
   /// Cuts short the requests that wait for the member. Any thread.
   void stop() { stop_.request_stop(); }
 
@@ -34,6 +38,7 @@ class StatusPort {
 
   const boost::asio::any_io_executor executor_;
   Target target_;
+  std::atomic<bool> is_attached_ = false;
   std::shared_ptr<Tls> tls_;
   std::list<Listener> listeners_;
   std::stop_source stop_;

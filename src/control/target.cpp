@@ -36,6 +36,7 @@ Result<T> on_strand(const Target& target, const std::stop_token& stop, Work work
 HostReport Target::make_report() const {
   HostReport report = report_of(*engine, host, cluster);
   report.events = events->all();
+  report.start = readiness->check(report, *engine, cluster);
   Member& own = report.hosts[self.id];
   own = {self.id, self.name, self.peer_urls.empty() ? own.peer_urls : self.peer_urls};
   vitals->add_to(report.details,

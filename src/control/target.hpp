@@ -7,6 +7,7 @@
 #include "raftkit/launch_options.hpp"
 
 #include "control/cluster_view.hpp"
+#include "control/readiness.hpp"
 #include "control/vitals.hpp"
 
 namespace raftkit::control {
@@ -23,6 +24,7 @@ struct Target {
   placement::Placement* cluster = nullptr;  ///< null without PlacementOptions
   /// Makes the next start of a single member force a new cluster, if its log still ends there.
   std::function<Result<void>(Index last)> plan_recovery = {};
+  std::shared_ptr<Readiness> readiness = {};  ///< Control::start() sets it.
 
   /// Wakes no group. Only the engine's strand may call it.
   [[nodiscard]] HostReport make_report() const;

@@ -216,6 +216,7 @@ void Placement::seek_list() {
                "no coordinator polls this host; it is founding, joining or cut off, or the list of "
                "hosts has no quorum"}});
   site_.read_list(Site::Freshness::local, [](bool) {});
+  site_.search();
   std::vector<NodeId> hosts = site_.peers();
   std::erase_if(hosts, [this](NodeId host) { return !site_.requests().can_reach(host); });
   if (!hosts.empty()) site_.ask_for_list(hosts[++searches_ % hosts.size()]);
@@ -342,6 +343,11 @@ void Placement::publish(const Overview& overview) {
 HostListPtr Placement::list() const {
   const std::lock_guard lock(mutex_);
   return shown_list_;
+}
+
+bool Placement::has_joined() const {
+  return polled_at_ && !site_.is_impostor() && list()->is_begun &&
+         list()->hosts.contains(site_.id());
 }
 
 std::string_view Placement::refusal() const {

@@ -47,7 +47,9 @@ class Placement final : public runtime::HostLayer {
   [[nodiscard]] HostListPtr list() const;
   [[nodiscard]] const PlacementOptions& options() const { return site_.setup().options; }
 
-  // Only the strand may call these three.
+  // Only the strand may call these four.
+  /// Returns whether the cluster has listed this host's directory, and a coordinator has polled it.
+  [[nodiscard]] bool has_joined() const;
   [[nodiscard]] bool is_left_behind(GroupId group) const { return site_.is_left_behind(group); }
   /// Returns why the host serves nothing, or an empty text.
   [[nodiscard]] std::string_view refusal() const;

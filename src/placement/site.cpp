@@ -153,17 +153,32 @@ void Site::read_list(Freshness freshness, const std::function<void(bool)>& done)
   freshness == Freshness::local ? group->read_local(read) : group->read_state(read);
 }
 
+void Site::search() {
+  std::vector<PeerAddress> found =
+      setup_.find_hosts ? setup_.find_hosts() : std::vector<PeerAddress>();
+  std::erase_if(found, [this](const PeerAddress& each) { return each.node == id(); });
+  if (found.empty()) return;
+  contacts_ = std::move(found);
+  connect();
+}
+
+/// A contact counts until the list has the same address for it.
 void Site::connect() {
   std::vector<PeerAddress> wanted;
   for (const auto& [host, listed] : list_->hosts)
     wanted.push_back({host, listed.member.peer_urls});
   for (const auto& [host, member] : list_->former_founders)
     wanted.push_back({host, member.peer_urls});
-  if (wanted.empty()) {
-    wanted = setup_.contacts;
+  if (!wanted.empty()) {
+    std::erase_if(contacts_, [this](const PeerAddress& each) {
+      const auto listed = list_->hosts.find(each.node);
+      return listed == list_->hosts.end() || listed->second.member.peer_urls == each.peer_urls;
+    });
+  } else {
     for (const Member& founder : setup_.founding_hosts)
       wanted.push_back({founder.id, founder.peer_urls});
   }
+  wanted.insert(wanted.end(), contacts_.begin(), contacts_.end());
   std::erase_if(wanted, [this](const PeerAddress& each) { return each.node == id(); });
   for (const PeerAddress& each : wanted)
     engine_.hub().links().use(each);

@@ -24,6 +24,10 @@ struct DiskSpace {
 /// Measures the disk that holds the replicas. It may block.
 using MeasureDisk = std::function<DiskSpace(const std::vector<GroupId>&)>;
 
+/// Returns the hosts that a search has found since the last call, and lets the search go on. It
+/// does not block.
+using FindHosts = std::function<std::vector<PeerAddress>()>;
+
 struct Setup {
   PlacementOptions options;
   std::vector<Member> founding_hosts;
@@ -36,6 +40,7 @@ struct Setup {
   /// The replicas start before the host has a list, so it keeps a copy of the list's held level.
   std::optional<std::uint32_t> held_level = {};
   std::function<Result<void>(std::optional<std::uint32_t>)> store_held_level = {};  ///< may block
+  FindHosts find_hosts = {};
 };
 
 [[nodiscard]] History history_of(const driver::Driver& replica);
@@ -114,6 +119,8 @@ class Site {
   void adopt(const Result<Bytes>& encoded);
   /// A coordinator has polled this host, so its list is at least as new as the coordinator's.
   void on_polled() { is_list_current_ = true; }
+  /// Looks for the other hosts, which may have addresses that no list has, and connects to them.
+  void search();
   /// Adopts the list of this host's replica. `done` learns whether there was one.
   enum class Freshness : std::uint8_t { local, linearizable };
   void read_list(Freshness freshness, const std::function<void(bool)>& done);
@@ -179,6 +186,7 @@ class Site {
   bool is_list_current_ = false;
   std::map<NodeId, bool> has_answered_;  // of the hosts that were asked since the start
   HostListPtr list_ = std::make_shared<const HostList>();
+  std::vector<PeerAddress> contacts_ = setup_.contacts;
   std::vector<PeerAddress> linked_;
 };
 

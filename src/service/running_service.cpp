@@ -1,6 +1,7 @@
 #include "service/running_service.hpp"
 
 #include <chrono>
+#include <istream>
 #include <thread>
 
 #include <boost/asio/post.hpp>
@@ -13,6 +14,7 @@
 #include "runtime/group.hpp"
 #include "runtime/group_manager.hpp"
 #include "runtime/session_commands.hpp"
+#include "service/standard_input.hpp"
 
 namespace raftkit::assembly {
 
@@ -118,9 +120,30 @@ void RunningService::watch_host() {
 }
 
 int RunningService::run_until_signal() {
-  boost::asio::io_context& io = signals_.emplace();
+  boost::asio::io_context& io = signals_ ? *signals_ : signals_.emplace();
   const auto work = boost::asio::make_work_guard(io);
   return host_ ? raftkit::run_until_signal(io, *host_) : raftkit::run_until_signal(io, *member_);
+}
+
+/// `read` begins only when the signals are handled, so a caller that has seen an answer may send
+/// one.
+int RunningService::run_with_input(const std::function<void(std::istream&)>& read) {
+  boost::asio::io_context& io = signals_.emplace();
+  StandardInput input;
+  int status = 0;
+  const detail::Awaited<void> is_running;
+  boost::asio::post(io, [is_running] { is_running(Result<void>()); });
+  std::jthread signals([&](const std::stop_token& joined) {
+    const std::stop_callback stop(joined, [&io] { boost::asio::post(io, [&io] { io.stop(); }); });
+    status = run_until_signal();
+    input.end();
+  });
+  static_cast<void>(is_running.wait({}));
+  std::istream stream(&input);
+  read(stream);
+  signals.request_stop();
+  signals.join();
+  return status;
 }
 
 void RunningService::stop() {

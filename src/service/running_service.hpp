@@ -35,6 +35,7 @@ class RunningService {
   [[nodiscard]] Result<void> start(LaunchOptions options);
   [[nodiscard]] Result<void> start(HostLaunchOptions options);
   [[nodiscard]] int run_until_signal();
+  [[nodiscard]] int run_with_input(const std::function<void(std::istream&)>& read);
   void stop();
 
   /// stop() waits until all copies of a use are gone. The result is null once stop() has begun.

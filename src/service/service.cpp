@@ -61,6 +61,10 @@ int Service::run_until_signal() {
   return service_->run_until_signal();
 }
 
+int Service::run_with_input(const std::function<void(std::istream&)>& read) {
+  return service_->run_with_input(read);
+}
+
 void Service::hold_level(std::optional<std::uint32_t> level) {
   if (HostInstance* instance = service_->host()) return instance->host().hold_level(level);
   service_->find(group_)->hold_level(level);

@@ -47,14 +47,6 @@ double start_seconds() {
   return now.count() - up + stat_field(start_time) / static_cast<double>(::sysconf(_SC_CLK_TCK));
 }
 
-std::uint64_t transferred_bytes() {
-  std::string name;
-  std::uint64_t read = 0;
-  std::uint64_t written = 0;
-  std::ifstream("/proc/self/io") >> name >> read >> name >> written;
-  return read + written;
-}
-
 double open_descriptors() {
   std::error_code failed;
   const std::filesystem::directory_iterator all("/proc/self/fd", failed);

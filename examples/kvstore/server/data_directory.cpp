@@ -3,8 +3,9 @@
 #include <csignal>
 #include <cstdlib>
 
+#include "raftkit/supervisor.hpp"
+
 #include "migration/conversion.hpp"
-#include "platform/service_manager.hpp"
 #include "process/descriptor_limited_disk.hpp"
 #include "process/descriptors.hpp"
 #include "process/process_exit.hpp"
@@ -24,13 +25,12 @@ class TimeoutExtendingLog final : public raftkit::LogSink {
 
   void write(const raftkit::LogRecord& record) override {
     if (log_->enabled(record.level)) log_->write(record);
-    platform::notify_service_manager(address_, "EXTEND_TIMEOUT_USEC=90000000", *log_);
+    supervisor_.notify("EXTEND_TIMEOUT_USEC=90000000");
   }
 
  private:
   std::shared_ptr<raftkit::LogSink> log_;
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing in kvstore changes the environment
-  const char* address_ = std::getenv("NOTIFY_SOCKET");
+  raftkit::Supervisor supervisor_{log_};
 };
 
 // Process 1 of a container ignores a signal for which it has no handler.

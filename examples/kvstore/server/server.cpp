@@ -7,6 +7,7 @@
 #include "raftkit/certificate_metrics.hpp"
 #include "raftkit/launch.hpp"
 #include "raftkit/program.hpp"
+#include "raftkit/supervisor.hpp"
 #include "raftkit/tcp_transport.hpp"
 
 #include "maintenance/auto_compaction.hpp"
@@ -18,13 +19,10 @@
 #include "metrics/raft_metrics.hpp"
 #include "metrics/slow_operation_log.hpp"
 #include "platform/heap.hpp"
-#include "platform/service_manager.hpp"
 #include "process/descriptor_limited_disk.hpp"
 #include "process/descriptors.hpp"
 #include "process/private_directory.hpp"
 #include "process/process_exit.hpp"
-#include "process/start_reports.hpp"
-#include "process/watchdog.hpp"
 #include "rpc/alarms.hpp"
 #include "rpc/version.hpp"
 #include "server/auth_options.hpp"
@@ -106,7 +104,7 @@ class Server {
  private:
   Result<void> start(const ReplicaFactory& make_replica) {
     if (auto listening = ports_.listen(); !listening) return listening;
-    starting_.emplace(std::getenv("NOTIFY_SOCKET"), *log_);
+    supervisor_.starting("reading the data directory", true);
     auto instance = raftkit::launch(io_.get_executor(), launch_options());
     if (!instance) return std::move(instance).error();
     instance_ = *std::move(instance);
@@ -257,10 +255,11 @@ class Server {
   }
 
   void on_status(const raftkit::NodeStatus& status) {
-    if (starting_)
-      starting_->set(status.stalled  ? StartReports::kStalled
-                     : status.leader ? StartReports::kCatchingUp
-                                     : StartReports::kLeaderless);
+    if (status.stalled || !status.leader) {
+      supervisor_.starting(status.stalled ? "waiting for the disk" : "waiting for a leader", false);
+    } else {
+      supervisor_.starting("catching up with the leader", true);
+    }
     services_->on_status(status);
     check_->on_status(status);
     if (status.failure) {
@@ -306,13 +305,7 @@ class Server {
               "ready",
               "serving clients at " + raftkit::config::to_string(options_.listen_client_urls) +
                   ": ready to serve client requests");
-    notify("READY=1");
-    watchdog_.start();
-  }
-
-  void notify(std::string_view state) {
-    starting_.reset();
-    platform::notify_service_manager(std::getenv("NOTIFY_SOCKET"), state, *log_);
+    supervisor_.ready(io_.get_executor());
   }
 
   /// The clients go first, while the node still answers the requests under way. But a client that
@@ -330,8 +323,7 @@ class Server {
     monitoring_->set_serving(false);
     check_->stop();
     compaction_->stop();
-    watchdog_.stop();
-    notify("STOPPING=1");
+    supervisor_.stopping();
     state_machine_->stop_waiting();
     ports_.drain([this] {
       is_drained_ = true;
@@ -404,8 +396,7 @@ class Server {
   std::unique_ptr<CorruptionCheck> check_;
   std::unique_ptr<AutoCompaction> compaction_;
   raftkit::Subscription subscription_;
-  std::optional<StartReports> starting_;
-  Watchdog watchdog_{io_, *log_};
+  raftkit::Supervisor supervisor_{log_};
 
   bool is_ready_ = false;
   bool is_stopping_ = false;

@@ -9,15 +9,14 @@
 
 #include "raftkit/launch.hpp"
 #include "raftkit/program.hpp"
+#include "raftkit/supervisor.hpp"
 
 #include "metrics/member_metrics.hpp"
 #include "metrics/metrics_page.hpp"
 #include "metrics/process_metrics.hpp"
 #include "metrics/raft_metrics.hpp"
-#include "platform/service_manager.hpp"
 #include "process/private_directory.hpp"
 #include "process/process_exit.hpp"
-#include "process/watchdog.hpp"
 #include "server/client_ports.hpp"
 #include "server/server.hpp"
 #include "state_machine/features.hpp"
@@ -99,12 +98,7 @@ class WitnessServer {
     }
     if (is_stopping_ || !status.published || std::exchange(is_ready_, true)) return;
     log_->log(LogLevel::info, "ready", "this member is a witness: it votes, and serves no clients");
-    notify("READY=1");
-    watchdog_.start();
-  }
-
-  void notify(std::string_view state) {
-    platform::notify_service_manager(service_manager_, state, *log_);
+    supervisor_.ready(io_.get_executor());
   }
 
   /// No call waits for the node, so it stops without delay.
@@ -118,8 +112,7 @@ class WitnessServer {
                 "received a signal",
                 {{"signal", std::to_string(reason.signal)}});
     }
-    watchdog_.stop();
-    notify("STOPPING=1");
+    supervisor_.stopping();
     ports_.drain([this] { end_when_all_have_stopped(); });
     instance_->node().async_stop([this](raftkit::error_code) { end_when_all_have_stopped(); });
   }
@@ -133,8 +126,6 @@ class WitnessServer {
 
   const ServerOptions& options_;
   std::shared_ptr<raftkit::LogSink> log_;
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing in kvstore changes the environment
-  const char* service_manager_ = std::getenv("NOTIFY_SOCKET");
   raftkit::Metrics metrics_;
   Methods methods_ = witness::refusing_methods();
   boost::asio::io_context io_{1};
@@ -147,7 +138,7 @@ class WitnessServer {
   std::unique_ptr<Replica> replica_;
   std::shared_ptr<Readers> readers_ = std::make_shared<Readers>(Readers::Limits{.threads = 1});
   raftkit::Subscription subscription_;
-  Watchdog watchdog_{io_, *log_};
+  raftkit::Supervisor supervisor_{log_};
 
   StopReason reason_;
   int running_ = 2;  // of ports_ and the node

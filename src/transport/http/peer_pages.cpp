@@ -13,6 +13,7 @@ namespace {
 
 constexpr const char* kCluster = "X-Etcd-Cluster-ID";
 constexpr const char* kAnsweringHost = "X-Raftkit-Host-ID";
+constexpr const char* kAnsweringUrls = "X-Raftkit-Host-URLs";
 
 HttpResponse plain(unsigned status, const std::string& sentence) {
   return {status, {{"Content-Type", "text/plain; charset=utf-8"}}, sentence + "\n"};
@@ -58,7 +59,9 @@ HttpResponse members_page(const PageContent& content) {
   HttpResponse page{200,
                     {{"Content-Type", "application/json"}, {kCluster, to_string(content.cluster)}},
                     "[" + text + "]\n"};
-  if (content.host != NodeId{0}) page.headers.add(kAnsweringHost, to_string(content.host));
+  if (content.host == NodeId{0}) return page;
+  page.headers.add(kAnsweringHost, to_string(content.host));
+  if (!content.own_urls.empty()) page.headers.add(kAnsweringUrls, joined(content.own_urls));
   return page;
 }
 
@@ -115,6 +118,8 @@ Result<RemoteCluster> read_members(const HttpResponse& response,
   remote.cluster = ClusterId{*cluster};
   remote.host =
       NodeId{parse_number<std::uint64_t>(response.headers.find(kAnsweringHost), 16).value_or(0)};
+  if (const auto urls = response.headers.find(kAnsweringUrls); !urls.empty())
+    remote.host_urls = split(urls);
   std::map<NodeId, Member> members;
   for (const JsonValue& item : json->items) {
     auto member = member_of(item, client_urls_attribute);

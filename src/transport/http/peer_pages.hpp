@@ -16,6 +16,7 @@ struct PageContent {
   MembershipPtr membership;           ///< null: not known yet
   std::string client_urls_attribute;  ///< of a member, shown as clientURLs; several with commas
   NodeId host = {};                   ///< 0 unless a host answers
+  std::vector<std::string> own_urls = {};
 };
 
 /// The page, or the error page, for a request that is no upgrade.

@@ -113,7 +113,8 @@ InboundRequest::Reply Inbound::decide(const HttpRequest& request, const Stream& 
                   context_->identity.cluster,
                   std::move(membership),
                   context_->options.client_urls_attribute,
-                  context_->group_handler == nullptr ? NodeId() : context_->identity.node}),
+                  context_->group_handler == nullptr ? NodeId() : context_->identity.node,
+                  context_->identity.peer_urls}),
           {}};
 }
 

@@ -1,5 +1,5 @@
-// The notifications that kvstore sends to systemd, received by a datagram socket of the test.
-#include "platform/service_manager.hpp"
+// The notifications that a member sends to systemd, received by a datagram socket of the test.
+#include "assembly/service_manager.hpp"
 
 #include <array>
 #include <cstddef>
@@ -10,11 +10,10 @@
 
 #include <catch2/catch.hpp>
 
-#include "process/start_reports.hpp"
 #include "support/log_lines.hpp"
 #include "support/temporary_directory.hpp"
 
-namespace kvstore::platform::service_manager_test {
+namespace raftkit::assembly::service_manager_test {
 
 using raftkit::test::TemporaryDirectory;
 
@@ -26,9 +25,10 @@ class Receiver {
   explicit Receiver(const std::string& address) : socket_(::socket(AF_UNIX, SOCK_DGRAM, 0)) {
     sockaddr_un own{};
     own.sun_family = AF_UNIX;
-    address.copy(own.sun_path, kAddressBytes);
+    address.copy(std::data(own.sun_path), kAddressBytes);
     if (address.starts_with('@')) own.sun_path[0] = '\0';
     const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + address.size());
+    // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): the socket API requires it
     REQUIRE(::bind(socket_, reinterpret_cast<const sockaddr*>(&own), size) == 0);
   }
   Receiver(const Receiver&) = delete;
@@ -63,7 +63,7 @@ std::string padded(std::string address, std::size_t size) {
   return address;
 }
 
-TEST_CASE("Each state reaches a path or an abstract socket as one datagram", "[kvstore][systemd]") {
+TEST_CASE("Each state reaches a path or an abstract socket as one datagram", "[systemd]") {
   const TemporaryDirectory directory;
   const std::string address = GENERATE("", "@") + directory.path() + "/notify";
   const Receiver receiver(address);
@@ -75,7 +75,7 @@ TEST_CASE("Each state reaches a path or an abstract socket as one datagram", "[k
   CHECK(receiver.next() == "STOPPING=1");
 }
 
-TEST_CASE("The longest address works, and a longer one is not cut to fit", "[kvstore][systemd]") {
+TEST_CASE("The longest address works, and a longer one is not cut to fit", "[systemd]") {
   const TemporaryDirectory directory;
   const bool is_abstract = GENERATE(false, true);
   const std::string longest = is_abstract ? padded("@" + directory.path(), kAddressBytes)
@@ -90,12 +90,12 @@ TEST_CASE("The longest address works, and a longer one is not cut to fit", "[kvs
   CHECK(receiver.next() == "READY=1");
 }
 
-TEST_CASE("Without a service manager nothing is logged", "[kvstore][systemd]") {
+TEST_CASE("Without a service manager nothing is logged", "[systemd]") {
   CHECK(notify(nullptr).empty());
   CHECK(notify("").empty());
 }
 
-TEST_CASE("A notification that fails is logged with its socket and reason", "[kvstore][systemd]") {
+TEST_CASE("A notification that fails is logged with its socket and reason", "[systemd]") {
   const TemporaryDirectory directory;
   const std::string missing = directory.path() + "/missing";
 
@@ -104,16 +104,10 @@ TEST_CASE("A notification that fails is logged with its socket and reason", "[kv
   CHECK(notify("relative").ends_with("error=the address must begin with / or @"));
 }
 
-TEST_CASE("Only a start that makes progress extends the unit's timeout", "[kvstore][platform]") {
-  const auto extends = [](const StartReports::State& state, std::uint64_t bytes) {
-    return StartReports::report_of(state, bytes).find("EXTEND_TIMEOUT_USEC") != std::string::npos;
-  };
-  CHECK(extends(StartReports::kOpening, 1 << 20));
-  CHECK(extends(StartReports::kCatchingUp, 1 << 20));
-  CHECK_FALSE(extends(StartReports::kOpening, 0));
-  CHECK_FALSE(extends(StartReports::kCatchingUp, 2000));
-  CHECK_FALSE(extends(StartReports::kLeaderless, 1 << 20));
-  CHECK_FALSE(extends(StartReports::kStalled, 1 << 20));
+TEST_CASE("Only a start that makes progress extends the unit's timeout", "[systemd]") {
+  CHECK(start_report("reading", true, 1 << 20) == "STATUS=reading\nEXTEND_TIMEOUT_USEC=30000000");
+  CHECK(start_report("reading", true, 2000) == "STATUS=reading");
+  CHECK(start_report("waiting\nREADY=1", false, 1 << 20) == "STATUS=waiting READY=1");
 }
 
-}  // namespace kvstore::platform::service_manager_test
+}  // namespace raftkit::assembly::service_manager_test
