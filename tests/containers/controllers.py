@@ -33,9 +33,9 @@ VOLUMES_PER_NODE = 4
 STEP_SECONDS = 300
 
 
-def assemble_image(directory: pathlib.Path, kvstore: str) -> None:
+def assemble_image(directory: pathlib.Path, kvstore: str, *others: str) -> None:
     """Does what the Containerfile does, with programs that are built already."""
-    subprocess.run([FILES / "make_root.sh", directory / "rootfs", os.path.dirname(kvstore)], cwd=pages.ROOT, check=True)
+    subprocess.run([FILES / "make_root.sh", directory / "rootfs", os.path.dirname(kvstore), *others], cwd=pages.ROOT, check=True)
     lines = dict(re.findall(r"^(ENV|USER|CMD) (.*)$", (FILES / "Containerfile").read_text(), re.MULTILINE))
     config = {"Env": lines["ENV"].split(), "User": lines["USER"], "Cmd": json.loads(lines["CMD"])}
     (directory / "image.json").write_text(json.dumps({"OCIv1": {"config": config}}))
@@ -43,9 +43,11 @@ def assemble_image(directory: pathlib.Path, kvstore: str) -> None:
 
 class Site:
     """A control plane, nodes with local disks, and an operator's copy of the manifests. The kubelet works only during wait()."""
+    FILES = FILES
+    NAME = "kvstore"
 
     def __init__(self, directory: pathlib.Path) -> None:
-        self.files = shutil.copytree(FILES, directory / "files")
+        self.files = shutil.copytree(self.FILES, directory / "files")
         self.size = 3
         self.is_restoring = False
         self.kubelet = None
@@ -118,7 +120,7 @@ class Site:
         self.edit(r'(?<=")kvstore-0=[^"]*', ",".join(f"{name}=http://{name}.$(DOMAIN):2380" for name in self.members()))
 
     def members(self) -> list[str]:
-        return [f"kvstore-{number}" for number in range(self.size)]
+        return [f"{self.NAME}-{number}" for number in range(self.size)]
 
     def ready(self) -> dict[str, str]:
         """The UIDs of the ready pods, by their names."""
@@ -255,16 +257,17 @@ def try_runbooks(directory: pathlib.Path) -> None:
         print(f"{title(step)}: ok ({time.monotonic() - began:.0f} s)", flush=True)
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--kvstore", required=True, type=os.path.abspath, help="the program, with raftkit-inspect beside it")
+def run_test(script: str, test: Callable[[pathlib.Path], None], *programs: str) -> int:
+    """The main function of a script. The image gets `programs` too."""
+    parser = argparse.ArgumentParser(description=sys.modules["__main__"].__doc__.splitlines()[0])
+    parser.add_argument("--kvstore", required=True, type=os.path.abspath, help="the program, with the others beside it")
     parser.add_argument("--directory", required=True, type=os.path.abspath, help="for the image, volumes and logs; removed first")
     parser.add_argument("--cgroup", help=argparse.SUPPRESS)  # The test passes it to itself.
     options = parser.parse_args()
     if options.cgroup:
         containers.furnish_namespaces(options.cgroup)
         try:
-            try_runbooks(pathlib.Path(options.directory))
+            test(pathlib.Path(options.directory))
         except (Failed, Refused, RuntimeError, subprocess.SubprocessError) as reason:
             print(f"FAILED: {reason}; the logs are in {options.directory}", flush=True)
             return 1
@@ -273,9 +276,9 @@ def main() -> int:
         print(f"SKIPPED: {reason}")
         return NOT_INSTALLED
     shutil.rmtree(options.directory, ignore_errors=True)
-    assemble_image(pathlib.Path(options.directory), options.kvstore)
-    return containers.run_in_namespaces(__file__, *sys.argv[1:])
+    assemble_image(pathlib.Path(options.directory), options.kvstore, *programs)
+    return containers.run_in_namespaces(script, *sys.argv[1:])
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_test(__file__, try_runbooks))

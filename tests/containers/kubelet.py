@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 from apiserver import ApiServer, Object, Refused
 from pods import NAMESPACE, Pods
-from runtime import Runtime
+from runtime import Container, Runtime
 
 API = f"/api/v1/namespaces/{NAMESPACE}"
 DNS_CACHE_SECONDS = 30
@@ -20,6 +20,8 @@ class Kubelet(Pods):
                  on_stopped: Callable[[str], None]) -> None:
         super().__init__(runtime, objects)
         self.dead_nodes: set[str] = set()
+        self.before_stop: Callable[[str], None] = lambda name: None
+        self._ready: set[str] = set()  # the identifiers of containers
         self._server = server
         self._on_stopped = on_stopped
         self._started: dict[str, float] = {}
@@ -27,6 +29,10 @@ class Kubelet(Pods):
 
     def pods(self) -> dict[str, Object]:
         return {pod["metadata"]["name"]: pod for pod in self._server.request("GET", f"{API}/pods")["items"]}
+
+    def serving(self) -> list[Container]:
+        """The containers to which a Service would send calls. Any thread may ask."""
+        return [each for each in list(self.running.values()) if each.identifier in self._ready]
 
     def bound_volume(self, claim: str) -> str:
         return self._server.request("GET", f"{API}/persistentvolumeclaims/{claim}")["spec"]["volumeName"]
@@ -43,6 +49,7 @@ class Kubelet(Pods):
 
     def _remove(self, name: str, pod: Object) -> None:
         if (container := self.running.pop(name, None)) and container.process.poll() is None:
+            self.before_stop(name)
             container.stop(pod["spec"]["terminationGracePeriodSeconds"])
             self._on_stopped(name)
         self._server.request("DELETE", f"{API}/pods/{name}", {"gracePeriodSeconds": 0, "preconditions": {"uid": pod["metadata"]["uid"]}})
@@ -70,6 +77,7 @@ class Kubelet(Pods):
             self.publish(name)
         probe = pod["spec"]["containers"][0].get("readinessProbe")
         is_ready = bool(probe) and status is None and age > probe["initialDelaySeconds"] and self.passes(name, "readiness")
+        (self._ready.add if is_ready else self._ready.discard)(self.running[name].identifier)
         phase = "Running" if status is None or pod["spec"]["restartPolicy"] != "Never" else "Failed" if status else "Succeeded"
         if (phase, is_ready) != (pod["status"]["phase"], is_pod_ready(pod)):
             pod["status"] |= {"phase": phase, "conditions": [{"type": "Ready", "status": str(is_ready)}]}

@@ -26,9 +26,9 @@ class Pods:
         self.objects = objects
         self.config_maps: dict[str, dict[str, str]] = {"kvstore": {"ETCD_INITIAL_CLUSTER_STATE": "new"}}
         self.running: dict[str, Container] = {}
-        self._set = objects["StatefulSet", "kvstore"]["spec"]
+        [(name, self._set)] = [(name, each["spec"]) for (kind, name), each in objects.items() if kind == "StatefulSet"]
         self._pod = self._set["template"]["spec"]
-        self.names = [f"kvstore-{ordinal}" for ordinal in range(self._set["replicas"])]
+        self.names = [f"{name}-{ordinal}" for ordinal in range(self._set["replicas"])]
         # The caller starts pods, and publishes their names, without waiting until any is ready.
         expect_equal("the podManagementPolicy", self._set["podManagementPolicy"], "Parallel")
         peers = self._service(self._set["serviceName"])
@@ -49,6 +49,7 @@ class Pods:
 
     def publish(self, name: str) -> None:
         self.runtime.publish(f"{name}.{self._set['serviceName']}.{SEARCH_DOMAINS[0]}", self.running[name].address)
+        self.runtime.publish(f"{self._set['serviceName']}.{SEARCH_DOMAINS[0]}", *(each.address for each in self.running.values()))
 
     def route(self, service: str, name: str) -> None:
         """Lets the name of a Service stand for one pod."""
@@ -97,4 +98,5 @@ class Pods:
             (volume / "lost+found").mkdir(mode=0o700, parents=True, exist_ok=True)
             os.chown(volume, 0, pod["securityContext"]["fsGroup"])
             volume.chmod(0o2775)
-        return self.runtime.start(Workload(name, [expanded(word, variables) for word in container.get("command", [])], variables, volumes))
+        command = [expanded(word, variables) for word in container.get("command", [])]
+        return self.runtime.start(Workload(name, command, variables, volumes, container.get("stdin", False)))

@@ -24,6 +24,7 @@ class Workload:
     command: list[str]
     environment: dict[str, str]
     volumes: dict[str, pathlib.Path]  # by their paths in the container
+    is_attached: bool = False  # Its standard input and output are pipes of Container.process.
 
 
 @dataclasses.dataclass
@@ -53,7 +54,7 @@ class Runtime:
         self.directory = directory
         self._image = json.loads((directory / "image.json").read_text())["OCIv1"]["config"]
         self._numbers = itertools.count(2)
-        self._names: dict[str, str] = {}
+        self._names: dict[str, tuple[str, ...]] = {}
         must("ip", "link", "set", "lo", "up")
         must("ip", "link", "add", "containers", "address", "02:00:00:00:00:01", "up", "type", "bridge")
         must("ip", "address", "add", f"{BRIDGE_ADDRESS}/24", "dev", "containers")
@@ -62,9 +63,9 @@ class Runtime:
         must("dnsmasq", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--local=/#/", "--user=root",
              f"--addn-hosts={directory}/names", f"--pid-file={directory}/dnsmasq.pid")
 
-    def publish(self, name: str, address: str) -> None:
-        self._names[name] = address
-        (self.directory / "names").write_text("".join(f"{address} {name}\n" for name, address in self._names.items()))
+    def publish(self, name: str, *addresses: str) -> None:
+        self._names[name] = addresses
+        (self.directory / "names").write_text("".join(f"{address} {name}\n" for name, each in self._names.items() for address in each))
         os.kill(int((self.directory / "dnsmasq.pid").read_text()), signal.SIGHUP)
 
     def start(self, workload: Workload) -> Container:
@@ -79,7 +80,8 @@ class Runtime:
         bundle.mkdir()
         (bundle / "config.json").write_text(json.dumps(self._configuration(workload, identifier)))
         with open(bundle / "log", "wb") as log:
-            process = subprocess.Popen([*CRUN, "run", "--bundle", bundle, identifier], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            stdin, stdout = (subprocess.PIPE, subprocess.PIPE) if workload.is_attached else (subprocess.DEVNULL, log)
+            process = subprocess.Popen([*CRUN, "run", "--bundle", bundle, identifier], stdin=stdin, stdout=stdout, stderr=log, bufsize=0)
         return Container(identifier, address, self._image["User"], process, bundle / "log")
 
     @staticmethod

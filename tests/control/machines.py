@@ -62,7 +62,8 @@ class Machines(PipedCluster):
         until(lambda: process.poll() is not None or self.is_listening(name), f"{name} starts")
 
     def is_listening(self, name: str) -> bool:
-        return bool(fetch(self.url(name) + "/version" if self.scheme == "http" else self.page(name))[0])
+        """The tool also finds a member with TLS, or at another address."""
+        return bool(fetch(self.url(name) + "/version")[0]) or self.ctl(name, "events").returncode != 4
 
     def ctl(self, name: str, *words: str, stdin: int = subprocess.DEVNULL) -> subprocess.CompletedProcess[str]:
         return subprocess.run([self.tool, "-d", self.home / name, f"--timeout={PATIENCE}", *words],

@@ -1,0 +1,119 @@
+#!/usr/bin/env python3
+"""Runs the sharded word count from the units of examples/deployment, on three hosts that systemd-nspawn boots.
+
+Exit status: 0 all holds, 1 not, 77 something that this needs is missing here.
+"""
+import argparse
+import concurrent.futures
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "scenario"))
+# pylint: disable=wrong-import-position
+from harness import containers, pages  # noqa: E402
+from harness.cases import NOT_INSTALLED, Failed, expect  # noqa: E402
+from harness.members import wait_until  # noqa: E402
+
+SAMPLES = "examples/deployment"
+PROGRAMS = ("sharded-word-count", "raftkit-ctl", "raftkit-inspect")
+TOOL = "raftkit-ctl --data-dir /var/lib/word-count"
+
+
+def run(host: containers.Host, command: str) -> str:
+    done = host.run(command)
+    containers.show(host.name, command, done.stdout)
+    if done.returncode != 0:
+        raise Failed(f"'{command}' fails on {host.name}")
+    return done.stdout.strip()
+
+
+def commands_in(sample: str) -> list[str]:
+    return re.findall(r"^#   (.+)$", (pages.ROOT / SAMPLES / sample).read_text(), re.MULTILINE)
+
+
+def show(host: containers.Host, name: str) -> str:
+    return host.run(f"systemctl show word-count --value --property={name}").stdout.strip()
+
+
+def install(host: containers.Host) -> None:
+    host.boot()
+    for command in commands_in("word-count.service")[:-1]:
+        run(host, command)
+    for number, (name, address) in enumerate(containers.ADDRESSES.items(), 1):
+        run(host, f"sed -i s/host{number}/{name}/g /etc/default/word-count && echo {address} {name} >>/etc/hosts")
+    run(host, "systemd-analyze verify --man=no /etc/systemd/system/word-count* 2>&1 | (! grep word-count)")
+
+
+def try_units(hosts: list[containers.Host]) -> None:
+    first = hosts[0]
+    start = commands_in("word-count.service")[-1]
+    with concurrent.futures.ThreadPoolExecutor(len(hosts)) as pool:
+        list(pool.map(install, hosts))
+        run(first, start + " --no-block")
+        wait_until("a lone host says what it waits for", lambda: show(first, "StatusText") == "waiting for the cluster")
+        expect(show(first, "ActiveState"), "activating")
+        list(pool.map(lambda host: run(host, start), hosts))
+    expect(run(first, f"{TOOL} wait"), "All is well with 3 hosts")
+
+    process = show(first, "MainPID")
+    run(first, "systemctl reload word-count")
+    run(first, commands_in("word-count-backup.timer")[0] + " && systemctl start word-count-backup")
+    expect(run(first, "raftkit-inspect /var/backups/word-count/*"), "16 groups")
+    expect(f"[{show(first, 'MainPID')}]", f"[{process}]")
+
+    for host in hosts:
+        run(host, f"{TOOL} may-stop && systemctl stop word-count")
+        expect(f"{show(host, 'Result')} {show(host, 'ExecMainCode')} {show(host, 'ExecMainStatus')}", "success 1 0")
+        run(host, "systemctl start word-count")
+
+    run(first, "sed -i 's/^WatchdogSec=.*/WatchdogSec=4s/; s/^RestartSec=.*/RestartSec=0/' /etc/systemd/system/word-count.service")
+    run(first, "systemctl daemon-reload && systemctl restart word-count && sleep 6")
+    expect(f"{show(first, 'NRestarts')} restarts", "0 restarts")
+    run(first, f"kill -STOP {show(first, 'MainPID')}")
+    wait_until("the watchdog restarts a host that hangs", lambda: (show(first, "NRestarts"), show(first, "ActiveState")) == ("1", "active"), 60)
+
+
+def inside(options: argparse.Namespace) -> int:
+    cgroup = containers.furnish_namespaces(options.cgroup)
+    containers.must("ip", "link", "add", "hosts", "up", "type", "bridge")
+    checkout = pathlib.Path(options.directory, "checkout")
+    shutil.copytree(pages.ROOT / SAMPLES, checkout / SAMPLES)
+    (checkout / "build/release/bin").mkdir(parents=True)
+    for program in PROGRAMS:
+        shutil.copy(pathlib.Path(options.programs, program), checkout / "build/release/bin")
+    hosts = [containers.Host(name, options.directory, checkout, cgroup) for name in containers.ADDRESSES]
+    try:
+        try_units(hosts)
+    except (Failed, RuntimeError, subprocess.SubprocessError) as reason:
+        for host in hosts:
+            print(f"--- the journal of {host.name}:", host.run("journalctl --unit='word-count*' --no-pager --lines=25").stdout, sep="\n")
+        print(f"FAILED: {reason}")
+        return 1
+    return 0
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--programs", required=True, type=os.path.abspath, help=f"the directory with {', '.join(PROGRAMS)}")
+    parser.add_argument("--directory", required=True, type=os.path.abspath, help="for the hosts' files; removed first, and after a success")
+    parser.add_argument("--cgroup", help=argparse.SUPPRESS)  # The test passes it to itself.
+    options = parser.parse_args()
+    if options.cgroup:
+        return inside(options)
+    if reason := containers.missing():
+        print(f"SKIPPED: {reason}")
+        return NOT_INSTALLED
+    shutil.rmtree(options.directory, ignore_errors=True)
+    os.makedirs(options.directory)
+    status = containers.run_in_namespaces(__file__, *sys.argv[1:])
+    if status == 0:
+        shutil.rmtree(options.directory)
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main())
