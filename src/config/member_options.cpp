@@ -191,7 +191,8 @@ void add_logging_group(OptionTable& table, MemberOptions& options) {
             bind_plain(options.logger));
   table.add({.name = "log-outputs",
              .group = "Logging",
-             .help = "Comma-separated log destinations: default (standard error), stderr, stdout "
+             .help = "Comma-separated log destinations: default (standard error), stderr, stdout, "
+                     "systemd/journal (also standard error) "
                      "or a file path. With a file or several outputs, --logger defaults to zap."},
             bind_plain(options.log_outputs));
   table.add(

@@ -182,7 +182,12 @@ Result<void> apply_entry(const OptionRow& row, const Entry& entry, Run& run) {
   const bool is_list = entry.key == "discovery-config.client.endpoints";
   if (is_list && entry.node.size() == 0) return {};
   const FileType type = is_list ? FileType::string_list : row.value->file_type();
-  const auto text = option_text(is_joined ? FileType::string : type, entry.node, row.value->text());
+  auto text = option_text(is_joined ? FileType::string : type, entry.node, row.value->text());
+  if (!text && row.option.unit == "ms" && entry.node.IsScalar()) {
+    constexpr std::chrono::milliseconds unit{1};
+    const auto time = parse_duration(entry.node.Scalar());
+    if (time && (*time % unit).count() == 0) text = std::to_string(*time / unit);
+  }
   auto assigned = text ? assign(row, *text) : Result<void>(text.error());
   if (!assigned)
     return Error(Errc::invalid_option,

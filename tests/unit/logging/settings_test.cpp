@@ -77,11 +77,9 @@ TEST_CASE("No output at all is refused", "[logging]") {
   CHECK(refusal_of({"info", {"stderr", ""}, "zap"}).starts_with("--log-outputs=stderr,: "));
 }
 
-TEST_CASE("The journal is the standard error", "[logging]") {
-  const std::vector<std::string> standard_error = {"stderr"};
-  CHECK(read_settings({"info", {"systemd/journal"}, "capnslog"}).value().outputs == standard_error);
-  CHECK(read_settings({"info", {"systemd/journal", "stderr"}, "zap"}).value().outputs ==
-        standard_error);
+TEST_CASE("The journal is no file, so every logger takes it", "[logging]") {
+  CHECK(refusal_of({"info", {"systemd/journal"}, "capnslog"}) == "accepted");
+  CHECK(refusal_of({"info", {"systemd/journal", "stderr"}, "zap"}) == "accepted");
 }
 
 }  // namespace settings_test
