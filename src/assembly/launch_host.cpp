@@ -120,13 +120,21 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     return {};
   }
 
-  /// Returns the cluster of the first host that answers. The ordinary join says why none does.
-  std::optional<ClusterId> find_cluster() {
+  /// Returns the cluster of the hosts that answer. The ordinary join says why none does.
+  Result<std::optional<ClusterId>> find_cluster() {
     if (options_.cluster || options_.transport || !options_.placement) return options_.cluster;
-    const auto found = assembly::find_hosts(assembly::urls_to_join(options_.member), peers());
-    if (found.empty()) return {};
-    contacts_ = assembly::hosts_of(found.front().cluster, found);
-    return found.front().cluster;
+    const std::vector<std::string> urls = assembly::urls_to_join(options_.member);
+    const auto found = assembly::find_hosts(urls, peers());
+    if (found.empty()) return std::optional<ClusterId>();
+    const ClusterId first = found.front().cluster;
+    for (const assembly::FoundHost& each : found) {
+      if (each.cluster == first) continue;
+      return Error(Errc::cluster_mismatch,
+                   "hosts of the clusters " + to_string(first) + " and " + to_string(each.cluster) +
+                       " answer at " + config::join(urls) + ": name only the hosts of one cluster");
+    }
+    contacts_ = assembly::hosts_of(first, found);
+    return std::optional(first);
   }
 
   Result<void> find_identity() {
@@ -143,8 +151,9 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
       if (!taken) return taken;
       token = given_token + assembly::token_suffix(disk_, options_.member);
       assembly::await_own_names(options_.member, *options_.log_sink);
-      auto planned =
-          assembly::plan_host(options_.member, peers(), find_cluster(), *options_.log_sink);
+      const auto cluster = find_cluster();
+      if (!cluster) return cluster.error();
+      auto planned = assembly::plan_host(options_.member, peers(), *cluster, *options_.log_sink);
       if (!planned) return std::move(planned).error();
       identity_ = *std::move(planned);
       return {};

@@ -18,9 +18,16 @@ bool is_owed_replica(const placement::HostList& list,
            host->second.member.name != listed.name &&
            host->second.member.peer_urls != listed.peer_urls;
   };
+  const auto votes_in = [&own](GroupId id) {
+    const auto replica = own.replicas.find(id);
+    return replica != own.replicas.end() &&
+           std::ranges::any_of(replica->second.members, [&](const MemberReport& each) {
+             return each.id == replica->second.id && each.is_voter;
+           });
+  };
   return std::ranges::any_of(list.groups, [&](const auto& each) {
     const auto& [id, group] = each;
-    return id != kHostListGroup && !list.is_removed(id) && !own.replicas.contains(id) &&
+    return id != kHostListGroup && !list.is_removed(id) && !votes_in(id) &&
            std::cmp_less(std::ranges::count_if(group.hosts, is_other_host), wanted);
   });
 }
@@ -34,17 +41,17 @@ std::optional<StartWait> Readiness::check(const HostReport& own,
   if (has_passed_) return {};
   const std::uint64_t ticks = engine.hub().links().now();
   if (cluster != nullptr && !cluster->has_joined()) return StartWait{"waiting for the cluster"};
-  if (auto wait = check_replicas(
-          own, ticks < timeouts_of_patience * engine.options().hub.election_timeout_ticks))
-    return wait;
-  if (cluster != nullptr && is_new_) {
-    // The cluster may have no way to give it replicas, so only moves let it wait for longer.
-    const NodeId self = engine.options().identity.node;
+  const std::uint64_t patience = timeouts_of_patience * engine.options().hub.election_timeout_ticks;
+  if (auto wait = check_replicas(own, ticks < patience)) return wait;
+  if (cluster != nullptr) {
+    // The cluster may have no way to give this host replicas, so the wait must end without moves.
     const ClusterStatus status = cluster->status();
-    const bool has_hope = std::ranges::count(status.moves, self, &ClusterStatus::Move::to) > 0 ||
-                          (!status.is_paused && ticks * engine.options().heartbeat_interval <
-                                                    cluster->options().replace_after);
-    if (has_hope && is_owed_replica(*cluster->list(), own, self, cluster->options().replicas))
+    const PlacementOptions& options = cluster->options();
+    if (!status.moves.empty()) moved_at_ = ticks;
+    const bool is_young =
+        is_new_ && ticks * engine.options().heartbeat_interval < options.replace_after;
+    if (!status.is_paused && (is_young || ticks < moved_at_ + patience) &&
+        is_owed_replica(*cluster->list(), own, engine.options().identity.node, options.replicas))
       return StartWait{"waiting for the replicas that its groups lack", true};
   }
   has_passed_ = true;

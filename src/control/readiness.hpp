@@ -25,6 +25,7 @@ class Readiness {
 
   const bool is_new_;
   std::set<GroupId> caught_up_;
+  std::uint64_t moved_at_ = 0;  // the last tick at which a replica was moving
   bool has_passed_ = false;
 };
 

@@ -18,7 +18,7 @@ NAMES = ["h1", "h2", "h3"]
 
 def serve(machines: Machines, name: str, *options: str) -> None:
     """Each host gets the same command line, apart from its name and its ports."""
-    machines.serve(name, "--heartbeat-interval=50", "--election-timeout=500", f"--listen-status-urls={machines.page(name)}",
+    machines.serve(name, "--heartbeat-interval=50", "--election-timeout=500", "--max-moves=4", f"--listen-status-urls={machines.page(name)}",
                    "--initial-cluster=" + ",".join(f"{each}={machines.url(each)}" for each in NAMES),
                    "--find-hosts=" + ",".join(machines.url(str(number)) for number in range(1, 10)), *options)
 
@@ -58,9 +58,12 @@ def the_dashboard_has_only_metrics_that_exist(machines: Machines) -> None:
 def a_wiped_host_is_ready_when_its_groups_are_whole(machines: Machines) -> None:
     shutil.rmtree(machines.home / "h1")
     serve(machines, "h1")
+    until(lambda: any((machines.home / "h1/member/groups").glob("*/state")), "h1 has its first replica")
+    machines.kill(1)
+    serve(machines, "h1")
     until(lambda: is_ready(machines, "h1"), "h1 is ready")
     groups = json.loads(machines.ctl("h1", "groups", "--json").stdout)
-    assert all("h1" in group["voters"] + group["learners"] for group in groups if group["group"] != "hosts"), groups
+    assert all("h1" in group["voters"] for group in groups if group["group"] != "hosts"), groups
 
 
 def a_host_that_is_no_founder_joins(machines: Machines) -> None:
