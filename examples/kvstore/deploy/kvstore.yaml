@@ -308,8 +308,8 @@
 # or to several outputs.
 #logger: "capnslog"
 
-# Comma-separated log destinations: default (standard error), stderr, stdout or a file path. With a
-# file or several outputs, --logger defaults to zap.
+# Comma-separated log destinations: default (standard error), stderr, stdout, systemd/journal (also
+# standard error) or a file path. With a file or several outputs, --logger defaults to zap.
 #log-outputs: ["default"]
 
 # Minimum severity of the messages to log: debug, info, warn, error, panic or fatal.
