@@ -74,22 +74,21 @@ Result<std::string> list_text(const YAML::Node& node) {
 }
 
 /// etcd's files have nanoseconds. But nobody means less than a millisecond, or a small number that
-/// is less than a thousandth of the default.
-Result<std::string> bare_duration(const std::string& number, const std::string& usual_text) {
+/// is less than a ten-thousandth of the default. The value of an ignored option does no harm.
+Result<std::string> bare_duration(const std::string& number, const OptionRow& row) {
   using std::chrono::milliseconds;
+  if (row.option.scope == OptionScope::never) return number + "ns";
   const auto given = parse_duration(number + "ns");
-  const auto usual = parse_duration(usual_text);
+  const auto usual = parse_duration(row.value->text());
   const auto least = std::clamp<std::chrono::nanoseconds>(
-      usual ? *usual / 1'000 : std::chrono::nanoseconds(), milliseconds(1), milliseconds(100));
+      usual ? *usual / 10'000 : std::chrono::nanoseconds(), milliseconds(1), milliseconds(100));
   if (!given || given->count() <= 0 || *given >= least) return number + "ns";
   return Error(
       Errc::invalid_option,
       "would be " + number + " nanoseconds: add a unit, as in " + number + "s or " + number + "ms");
 }
 
-Result<std::string> option_text(FileType type,
-                                const YAML::Node& node,
-                                const std::string& usual_text) {
+Result<std::string> option_text(FileType type, const YAML::Node& node, const OptionRow& row) {
   if (type == FileType::string_list && node.IsSequence()) return list_text(node);
   if (!node.IsScalar()) return wrong_type(type, node);
   const Scalar scalar = resolve(node);
@@ -98,7 +97,7 @@ Result<std::string> option_text(FileType type,
                           (type == FileType::integer && scalar.kind == ScalarKind::integer) ||
                           (type == FileType::nanoseconds && scalar.kind == ScalarKind::string);
   if (type == FileType::nanoseconds && scalar.kind == ScalarKind::integer)
-    return bare_duration(scalar.text, usual_text);
+    return bare_duration(scalar.text, row);
   if (!is_fitting) return wrong_type(type, node);
   return scalar.text;
 }
@@ -182,7 +181,7 @@ Result<void> apply_entry(const OptionRow& row, const Entry& entry, Run& run) {
   const bool is_list = entry.key == "discovery-config.client.endpoints";
   if (is_list && entry.node.size() == 0) return {};
   const FileType type = is_list ? FileType::string_list : row.value->file_type();
-  auto text = option_text(is_joined ? FileType::string : type, entry.node, row.value->text());
+  auto text = option_text(is_joined ? FileType::string : type, entry.node, row);
   if (!text && row.option.unit == "ms" && entry.node.IsScalar()) {
     constexpr std::chrono::milliseconds unit{1};
     const auto time = parse_duration(entry.node.Scalar());

@@ -117,8 +117,8 @@ void ClusterView::take(Reports&& reports, const ClusterView* earlier) {
       group.goal = std::min(group.goal, earlier->groups.at(id).goal);
   }
   // The link to a member that was removed lasts for a while.
-  std::erase_if(hosts, [](const auto& each) {
-    return !each.second.is_used && each.second.state != State::up;
+  std::erase_if(hosts, [this](const auto& each) {
+    return each.first != self && !each.second.is_used && each.second.state != State::up;
   });
   for (auto& [id, host] : hosts) {
     host.member.id = id;

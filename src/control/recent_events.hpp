@@ -19,7 +19,6 @@ struct LoggedEvent {
   std::string name;
   std::string text;
 
-  [[nodiscard]] bool is_error() const { return level > LogLevel::warn; }
   /// Returns whether it is a warning, an error or an operator's command.
   [[nodiscard]] bool is_notable() const {
     return level > LogLevel::info || name == "control_command";

@@ -22,8 +22,11 @@ Result<T> on_strand(const Target& target, const std::stop_token& stop, Work work
   auto done = result.wait(stop, kStrandPatience);
   if (done) return done;
   std::string reason = "the member has stopped";
+  LogLevel worst = LogLevel::info;
   for (const LoggedEvent& each : target.events->all()) {
-    if (each.is_error()) reason = "the member has stopped. Its last error: " + each.text;
+    worst = std::max(worst, each.level);
+    if (each.level == worst && worst != LogLevel::info)
+      reason = "the member has stopped. It has logged: " + each.text;
   }
   if (done.error() != Errc::timed_out) return Error(done.error().code(), reason);
   return Error(

@@ -157,7 +157,6 @@ TEST_CASE("A duration has a unit, or is a plausible number of nanoseconds", "[co
   CHECK(server.election_timeout.count() == 1500);
   CHECK(refusal_of("keep-alive: 600\n") ==
         "line 1: keep-alive would be 600 nanoseconds: add a unit, as in 600s or 600ms");
-  CHECK_THAT(refusal_of("keep-alive: 3600000\n"), Catch::Contains("add a unit"));
 }
 
 TEST_CASE("An empty list or choice is as good as none", "[config]") {

@@ -97,7 +97,7 @@ TEST_CASE("Quoted text may go over several lines and hold quotes", "[config]") {
   CHECK(server.name == "it's");
   run(server, "name: \"a \\\"b\\\" c\"\n");
   CHECK(server.name == "a \"b\" c");
-  run(server, "name: it's\nkeep-alive: 5 # it's a number\n");
+  run(server, "name: it's\nkeep-alive: 5000000 # it's a number\n");
   CHECK(server.name == "it's");
 }
 

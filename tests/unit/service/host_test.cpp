@@ -349,7 +349,8 @@ TEST_CASE("A service reports the failure of a host that has no group") {
 
   CHECK_FALSE(host.start_replica(GroupId{1}, {host.founding_hosts()}));
   CHECK(get(failure.get_future()) == Errc::storage_failed);
-  CHECK(host.run_until_signal() == 1);
+  // The input may be open and silent, so only the failure can end it.
+  CHECK(host.run_with_input([](std::istream& input) { input.ignore(1 << 20); }) == 1);
 }
 
 }  // namespace raftkit::test::hosted
