@@ -91,7 +91,7 @@ class Supervisor::Reporter : public std::enable_shared_from_this<Reporter> {
       notify(assembly::start_report(text_, may_progress_, bytes - std::min(bytes, before)));
       has_status_ = true;
     }
-    while (loop_ && lasts(Phase::ready, interval_)) {
+    while (loop_ != nullptr && lasts(Phase::ready, interval_)) {
       if (!std::exchange(is_posted_, true))
         boost::asio::post(loop_, [self = shared_from_this()] { self->keep_alive(); });
     }

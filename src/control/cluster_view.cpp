@@ -216,7 +216,7 @@ std::string word_for(GroupId group) {
 }
 
 std::string describe(std::vector<GroupId> groups) {
-  const std::string list = std::erase(groups, kHostListGroup) > 0 ? "the list of hosts" : "";
+  std::string list = std::erase(groups, kHostListGroup) > 0 ? "the list of hosts" : "";
   if (groups.empty()) return list;
   return (list.empty() ? "" : list + ", ") + "group " + word_for(groups.front()) +
          (groups.size() > 1 ? " and " + std::to_string(groups.size() - 1) + " more" : "");

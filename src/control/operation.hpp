@@ -87,9 +87,12 @@ class Operation {
   [[nodiscard]] Result<void> check_level(std::uint32_t held) const;
   [[nodiscard]] Outcome release_level();
   [[nodiscard]] Outcome back_up();
+  [[nodiscard]] Outcome back_up_cluster(const std::string& path);
+  [[nodiscard]] Outcome back_up_replica(const std::string& path, bool is_current);
   [[nodiscard]] BackupOptions file_options() const;
   [[nodiscard]] Outcome repair();
   [[nodiscard]] Outcome recover();
+  [[nodiscard]] Outcome recover_groups(const std::vector<GroupId>& lost);
 
   // operation_host.cpp
   [[nodiscard]] Outcome drain();

@@ -122,13 +122,6 @@ Operation::Outcome Operation::back_up() {
   // A member that lags or is cut off must not replace a backup that has newer writes.
   const auto read_index = [this](auto token) { node_->async_read_index(std::move(token)); };
   const auto has_quorum = [this](GroupId id) { return view_.has_quorum(view_.groups.at(id)); };
-  for (const auto& [id, each] : view_.groups) {
-    if (is_of_all && id != kHostListGroup && !has_quorum(id))
-      return Error(Errc::no_leader,
-                   describe({id}) + " has no quorum, so the cluster cannot be saved. A host can " +
-                       "save its own replica with `raftkit-ctl backup FILE --stale --group " +
-                       word_for(id) + "`");
-  }
   const bool is_current =
       is_of_all ? has_quorum(kHostListGroup) : has_quorum(group()) && call<Index>(read_index);
   if (!is_current && !request_.may_be_stale)
@@ -136,24 +129,37 @@ Operation::Outcome Operation::back_up() {
                  view_.name_of(view_.self) +
                      " reaches no quorum, so the backup could lack newer writes or groups. Run "
                      "this on another member, or add --stale to save what this one has");
-  std::string saved = "All groups are saved in " + path + ".";
-  if (is_of_all) {
-    const auto least =
-        request_.may_be_stale ? placement::ListedBy::this_host : placement::ListedBy::quorum;
-    const auto listed =
-        placement::back_up_cluster(*target_.cluster, path, file_options(), stop_, least);
-    if (!listed) return listed.error();
-    if (*listed == placement::ListedBy::quorum) return done({}, saved, R"(,"stale":false)");
-    saved = "The known groups are saved in " + path + ": " + placement::kUnconfirmedList + ".";
-    return done({}, saved, R"(,"stale":true)");
+  return is_of_all ? back_up_cluster(path) : back_up_replica(path, is_current);
+}
+
+Operation::Outcome Operation::back_up_cluster(const std::string& path) {
+  for (const auto& [id, each] : view_.groups) {
+    if (id != kHostListGroup && !view_.has_quorum(each))
+      return Error(Errc::no_leader,
+                   describe({id}) + " has no quorum, so the cluster cannot be saved. A host can " +
+                       "save its own replica with `raftkit-ctl backup FILE --stale --group " +
+                       word_for(id) + "`");
   }
+  using enum placement::ListedBy;
+  const auto listed = placement::back_up_cluster(
+      *target_.cluster, path, file_options(), stop_, request_.may_be_stale ? this_host : quorum);
+  if (!listed) return listed.error();
+  if (*listed == quorum)
+    return done({}, "All groups are saved in " + path + ".", R"(,"stale":false)");
+  return done({},
+              "The known groups are saved in " + path + ": " + placement::kUnconfirmedList + ".",
+              R"(,"stale":true)");
+}
+
+Operation::Outcome Operation::back_up_replica(const std::string& path, bool is_current) {
   const auto written = call<BackupInfo>(
       [&](auto token) { node_->async_backup(path, file_options(), std::move(token.target)); });
   if (!written && written.error() == Errc::not_supported)
     return Error(Errc::not_supported,
                  "the program's state machine takes no snapshots, so it has no backups");
   if (!written) return written.error();
-  saved = path + " has the state up to entry " + to_string(written->meta.last.index) + ".";
+  const std::string saved =
+      path + " has the state up to entry " + to_string(written->meta.last.index) + ".";
   if (is_current) return done({}, saved, R"(,"stale":false)");
   return done({},
               saved + " The member reaches no quorum, so newer writes may be missing.",
@@ -187,6 +193,15 @@ Operation::Outcome Operation::repair() {
   return done({}, "The repair is ordered. `raftkit-ctl wait` returns when it has ended.");
 }
 
+Operation::Outcome Operation::recover_groups(const std::vector<GroupId>& lost) {
+  for (const GroupId id : lost) {
+    tool_.progress("recovering " + describe({id}));
+    if (auto forced = order(id, ReplicaOptions{.force_new_group = true}); !forced)
+      return std::move(forced).error();
+  }
+  return done({}, view_.name_of(view_.self) + " has recovered " + describe(lost) + ".");
+}
+
 Operation::Outcome Operation::recover() {
   std::vector<GroupId> lost;
   std::string obstacle = "no such group has lost its quorum, so none needs a recovery";
@@ -209,14 +224,7 @@ Operation::Outcome Operation::recover() {
   if (auto question =
           ask(subject + loss_by_recovery(view_, lost.size() == 1 ? last : Index()) + others))
     return *question;
-  if (view_.has_hosts) {
-    for (const GroupId id : lost) {
-      tool_.progress("recovering " + describe({id}));
-      if (auto forced = order(id, ReplicaOptions{.force_new_group = true}); !forced)
-        return std::move(forced).error();
-    }
-    return done({}, view_.name_of(view_.self) + " has recovered " + describe(lost) + ".");
-  }
+  if (view_.has_hosts) return recover_groups(lost);
   const auto planned = target_.plan_recovery(last);
   if (const auto running = planned ? target_.engine->find({}) : nullptr)
     running->ask([](driver::Driver& own) {

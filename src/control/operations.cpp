@@ -7,6 +7,17 @@
 
 namespace raftkit::control {
 
+namespace {
+
+/// Progress may be dropped while the tool does not read, but no other reply may.
+void deliver(Connection& client, const Reply& reply) {
+  std::string frame = frame_of(base::encode_record(reply));
+  if (reply.is_last()) return client.finish(std::move(frame));
+  reply.file ? client.send(std::move(frame)) : client.offer(std::move(frame));
+}
+
+}  // namespace
+
 void Operations::serve_peers() {
   using Answer = runtime::HostRequests::Reply;
   const auto report = [self = shared_from_this()](NodeId, const Bytes&, Answer answer) {
@@ -47,11 +58,7 @@ std::shared_ptr<Connection> Operations::open(Stream::Socket socket) {
   const Send send =
       [self = shared_from_this(), executor, weak = std::weak_ptr(connection)](const Reply& reply) {
         self->post(executor, [weak, reply] {
-          const auto client = weak.lock();
-          if (client == nullptr) return;
-          std::string frame = frame_of(base::encode_record(reply));
-          if (reply.is_last()) return client->finish(std::move(frame));
-          reply.file ? client->send(std::move(frame)) : client->offer(std::move(frame));
+          if (const auto client = weak.lock()) deliver(*client, reply);
         });
       };
   connection->start([this,

@@ -13,14 +13,16 @@
 
 namespace {
 
-using namespace raftkit;
+using raftkit::Bytes;
+using raftkit::GroupId;
+using raftkit::Result;
 
-class Counter final : public StateMachine {
+class Counter final : public raftkit::StateMachine {
  public:
   explicit Counter(std::string data_directory) : data_directory_(std::move(data_directory)) {}
 
-  void apply(std::span<const Command> /*commands*/,
-             EntryId /*last*/,
+  void apply(std::span<const raftkit::Command> /*commands*/,
+             raftkit::EntryId /*last*/,
              std::span<Bytes> results) override {
     for (Bytes& result : results) {
       if (is_staged(".slow")) std::this_thread::sleep_for(std::chrono::milliseconds(50));
@@ -28,17 +30,19 @@ class Counter final : public StateMachine {
       result = Bytes::copy_of(std::to_string(count_));
     }
   }
-  Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override {
+  Result<std::unique_ptr<raftkit::SnapshotSource>> capture(
+      const raftkit::SnapshotMeta& meta) override {
     return make_snapshot_source(meta, Bytes::copy_of(std::to_string(count_)));
   }
-  Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& /*meta*/) override {
-    return make_snapshot_sink([this](const std::string& content) {
+  Result<std::unique_ptr<raftkit::SnapshotSink>> restore(
+      const raftkit::SnapshotMeta& /*meta*/) override {
+    return raftkit::make_snapshot_sink([this](const std::string& content) {
       count_ = std::stoull(content);
       return Result<void>();
     });
   }
   [[nodiscard]] std::uint32_t digest_version() const override { return 1; }
-  [[nodiscard]] CommandVersions command_versions() const override {
+  [[nodiscard]] raftkit::CommandVersions command_versions() const override {
     return {.newest = is_staged(".upgraded") ? 1U : 0U};
   }
 
@@ -54,16 +58,16 @@ class Counter final : public StateMachine {
 }  // namespace
 
 int main(int argc, char** argv) {
-  HostLaunchOptions options;
+  raftkit::HostLaunchOptions options;
   options.placement = {.groups = std::stoull(*std::next(argv))};
   if (const auto status = start_program(options, argc - 1, std::next(argv))) return *status;
   options.state_machine = [directory = options.member.data_dir](GroupId, const auto&) {
     return std::make_unique<Counter>(directory);
   };
-  const auto host = Service::start(options);
+  const auto host = raftkit::Service::start(options);
   if (!host) return report(*options.log_sink, host.error());
   for (int commands = 0; std::cin >> commands;) {
-    Result<ProposeResult> done = Errc::invalid_argument;
+    Result<raftkit::ProposeResult> done = raftkit::Errc::invalid_argument;
     while (commands-- > 0)
       done = host->replica(GroupId{0}).propose(Bytes::copy_of("count"));
     std::cout << (done ? std::string(done->result.view()) : done.error().message()) << std::endl;
