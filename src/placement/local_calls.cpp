@@ -69,7 +69,7 @@ void LocalCalls::serve() {
       const auto group = site_.running(call->group);
       if (group != nullptr && call->history.supersedes(history_of(group->replica().driver())))
         return replying(std::move(reply))({Errc::no_leader});
-      const Address to{call->group, call->demand};
+      const Address to{call->group, call->demand, call->session_era};
       if (topic == runtime::Topic::query)
         return query(to, call->payload, replying(std::move(reply)));
       const auto inner = decode_session_request(call->payload);
@@ -172,6 +172,10 @@ void LocalCalls::propose(const Address& to,
                  sessions::encode_answer({SessionStatus::opened, Index{kNoSession.value}, {}}),
                  {},
                  leader_of(id)});
+  // A session's ID is an index, which a recovered or restored group may give to another session.
+  const std::uint64_t era = history_of(group->replica().driver()).era;
+  if (to.session_era.value_or(era) != era)
+    return done({{}, sessions::encode_answer({SessionStatus::expired, {}, {}}), {}, leader_of(id)});
   // The log keeps a copy, because the router counts the caller's bytes until they are released.
   auto command = is_plain ? Bytes::copy_of(numbered->command.view())
                           : encode_session_request(request, clock->now());
@@ -180,13 +184,15 @@ void LocalCalls::propose(const Address& to,
   call->caller = terms.call;
   call->is_plain = is_plain;
   auto answer = site_.back_in_strand<error_code, ProposeResult>(
-      [this, id, call](error_code failed, const ProposeResult& applied) {
+      [this, id, call, era](error_code failed, const ProposeResult& applied) {
         call->done({errc_of(failed),
                     call->is_plain ? sessions::encode_answer(
                                          {SessionStatus::applied, applied.index, applied.result})
                                    : applied.result,
                     applied.index,
-                    leader_of(id)});
+                    leader_of(id),
+                    false,
+                    era});
       });
   // A session can repeat a command whose receipt was dropped, also if no other replica is better.
   const int timeouts = to.demand == Demand::prompt ? 1 : 2;

@@ -22,6 +22,7 @@ class LocalCalls {
   struct Address {
     GroupId group;
     Demand demand = Demand::any;
+    std::optional<std::uint64_t> session_era = {};  ///< as in GroupCall
   };
 
   explicit LocalCalls(Site& site) : site_(site) {}

@@ -137,11 +137,16 @@ struct GroupCall {
   Bytes payload;
   History history = {};  ///< in the caller's list, which may be newer than the receiver's
   Demand demand = Demand::any;
-  std::uint64_t patience_milliseconds = 0;  ///< for which the caller would repeat a proposal
+  std::uint64_t patience_milliseconds = 0;        ///< for which the caller would repeat a proposal
+  std::optional<std::uint64_t> session_era = {};  ///< in which the command's session was opened
 
   static auto fields(auto& self) {
-    return std::tie(
-        self.group, self.payload, self.history, self.demand, self.patience_milliseconds);
+    return std::tie(self.group,
+                    self.payload,
+                    self.history,
+                    self.demand,
+                    self.patience_milliseconds,
+                    self.session_era);
   }
 };
 
@@ -151,9 +156,10 @@ struct Outcome {
   Index index = {};
   NodeId leader = {};     ///< the host that should be asked next time
   bool is_final = false;  ///< The error is the application's, so every replica would give it.
+  std::optional<std::uint64_t> era = {};  ///< of the replica that has taken a proposal
 
   static auto fields(auto& self) {
-    return std::tie(self.error, self.result, self.index, self.leader, self.is_final);
+    return std::tie(self.error, self.result, self.index, self.leader, self.is_final, self.era);
   }
 };
 

@@ -204,6 +204,20 @@ void Router::propose(GroupId group,
   session->propose(*std::move(admitted), std::move(done));
 }
 
+void Router::note_session(GroupId group, const Outcome& opened) {
+  constexpr std::size_t most_sessions = 16;
+  auto& eras = ways_[group].eras;
+  if (opened.error != Errc{} || !opened.era) return;
+  if (eras.size() == most_sessions) eras.clear();
+  eras[SessionId{opened.index.value}] = *opened.era;
+}
+
+std::optional<std::uint64_t> Router::era_of(GroupId group, const SessionCommand* command) {
+  const auto& eras = ways_[group].eras;
+  const auto found = command == nullptr ? eras.end() : eras.find(command->session);
+  return found == eras.end() ? std::nullopt : std::optional(found->second);
+}
+
 void Router::send(GroupId group,
                   const SessionRequest& request,
                   const SessionRoute::Terms& terms,
@@ -218,21 +232,24 @@ void Router::send(GroupId group,
   // The changes of the list may be applied twice.
   const bool may_repeat =
       numbered == nullptr || numbered->session != kNoSession || group == kHostListGroup;
-  auto answered = [this, group, host = host, may_repeat, done = std::move(done)](
+  const bool opens = std::holds_alternative<OpenSession>(request);
+  const auto era = era_of(group, numbered);
+  auto answered = [this, group, host = host, may_repeat, opens, done = std::move(done)](
                       const Outcome& outcome) mutable {
     learn(group, host, outcome);
+    if (opens) note_session(group, outcome);
     if (outcome.error == Errc{}) return done({}, {outcome.index, outcome.result});
     if (outcome.error == Errc::commit_unknown && !may_repeat)
       return done({}, {{}, sessions::encode_answer({SessionStatus::stale, {}, {}})});
     done(outcome.error == Errc::stopped ? Errc::proposal_dropped : outcome.error, {});
   };
   if (host == site_.id())
-    return local_.propose({group, demand}, request, terms, std::move(answered));
+    return local_.propose({group, demand, era}, request, terms, std::move(answered));
   auto encoded = encode_session_request(request, 0);
   if (!encoded) return answered({driver::code_of(encoded.error())});
   if (terms.call != nullptr && !terms.call->begin()) return answered({Errc::proposal_dropped});
   const auto patience = static_cast<std::uint64_t>(terms.patience.count());
-  ask(host, {group, *std::move(encoded), {}, demand, patience}, {}, std::move(answered));
+  ask(host, {group, *std::move(encoded), {}, demand, patience, era}, {}, std::move(answered));
 }
 
 void Router::query(GroupId group, const Bytes& query, const QueryLimits& limits, Answer done) {

@@ -53,11 +53,14 @@ class Router {
     std::size_t failures = 0;
     std::map<NodeId, std::uint64_t> avoided_until;  // the hosts that have failed lately
     std::shared_ptr<runtime::SessionCommands> session;
+    std::map<SessionId, std::uint64_t> eras;  // in which its latest sessions were opened
   };
 
   /// Returns `bytes`, which count against the router's memory for as long as they exist.
   [[nodiscard]] Result<Bytes> admit(GroupId group, const Bytes& bytes);
   [[nodiscard]] bool is_unknown(GroupId group) const;
+  void note_session(GroupId group, const Outcome& opened);
+  [[nodiscard]] std::optional<std::uint64_t> era_of(GroupId group, const SessionCommand* command);
   void send(GroupId group,
             const SessionRequest& request,
             const runtime::SessionRoute::Terms& terms,
