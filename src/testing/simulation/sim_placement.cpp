@@ -199,7 +199,9 @@ bool SimPlacement::is_untroubled() const {
 void SimPlacement::watch_hosts() {
   const SimTime now = world_.now();
   for (const auto& [id, host] : world_.hosts) {
-    if ((host->faults.is_lost && load_of(*host) == 0) || works_fully(world_, *host)) continue;
+    const bool is_gone = host->faults.is_lost && load_of(*host) == 0 &&
+                         !has_voter(world_.groups.at(kHostListGroup), *host);
+    if (is_gone || works_fully(world_, *host)) continue;
     Trouble& trouble = troubles_.try_emplace(id, Trouble{now, now}).first->second;
     trouble = {now > trouble.last_seen + 2 * kRest ? now : trouble.began, now};
     busy_at_ = now;

@@ -321,6 +321,12 @@ void SimReturns::call(SimHost& host, GroupId group) {
                   id,
                   " answers from another history of group ",
                   group.value,
+                  ", with the length ",
+                  value->length,
+                  " after ",
+                  least,
+                  " at index ",
+                  proposed.index.value,
                   world_.describe());
         });
       };
