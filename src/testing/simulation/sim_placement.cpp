@@ -234,8 +234,10 @@ void SimPlacement::check_move(SimGroup& group, SimHost& target) {
     return !each.second.membership().learners.empty();
   };
   // A coordinator cannot count the moves of a group whose leader does not report.
-  require(!is_untroubled() || std::cmp_less(std::ranges::count_if(world_.groups, is_moving),
-                                            world_.settings.placement.max_moves),
+  if (!is_untroubled() || world_.now() < elected_at_ + 2 * world_.settings.node.election_timeout)
+    return;
+  require(std::cmp_less(std::ranges::count_if(world_.groups, is_moving),
+                        world_.settings.placement.max_moves),
           "caution: more replicas move at once than max_moves allows");
 }
 
@@ -261,6 +263,11 @@ void SimPlacement::watch_quorums() {
     };
     if (group.faults > 0 || !core::is_quorum(group.membership(), works))
       lacked_quorum_at_[id] = world_.now();
+    for (const auto& [member, replica] : group.replicas) {
+      if (!replica->is_up() || replica->driver().term() <= terms_[id]) continue;
+      terms_[id] = replica->driver().term();
+      elected_at_ = world_.now();
+    }
   }
 }
 
