@@ -90,8 +90,8 @@ try_macos() {
   find build/src ./*.cpp \( -name 'batch_*.cpp' -o -path './*' \) -print0 |
     xargs -0 -t -I{} -P "$jobs" "${compile[@]}" -c -o {}.o {}
   mapfile -t objects < <(find build/src -name '*.o' ! -path '*/ctl/*' ! -path '*/inspect/*' ! -path '*/prometheus/*' ! -path '*/rocks/*' ! -path '*/testing/*')
-  "$tool" ar rcs raftkit.a "${objects[@]}"
-  "${compile[@]}" -o raftkit-ctl build/src/ctl/*/*.o raftkit.a
+  "$tool" ar qcs raftkit.a "${objects[@]}"
+  "${compile[@]}" -o raftkit-ctl build/src/ctl/*/*/Unity/*.o raftkit.a
   # No build of the dependencies for macOS is at hand, so only their symbols may be missing.
   "${compile[@]}" -o counter counter.cpp.o raftkit.a -Wl,-undefined,dynamic_lookup
   if "${compile[@]}" -o counter counter.cpp.o raftkit.a 2>&1 | grep 'undefined symbol' | grep raftkit; then exit 1; fi
