@@ -159,7 +159,7 @@ void LeaderHandover::tick(const View& view, const Writes& writes) {
   } else {
     attempts_ = {};
   }
-  if (leads && (view.has_witness || options_.is_hosted) && !view.is_log_full) {
+  if (leads && view.has_witness && !view.is_log_full) {
     leave_slow_disk();
   } else {
     lag_ = {};
@@ -289,17 +289,13 @@ void LeaderHandover::leave_stall(const Writes& writes) {
 }
 
 /// A witness gets only what the leader has synced, so the healthy site cannot commit without the
-/// leader's disk, even if that is always slow. Without a witness, such a leader still refuses
-/// commands whenever max_uncommitted_bytes wait for its own disk. The leader hands over when two
-/// writes in a row have been on a follower's disk for an election timeout, but not on its own.
-/// (W11)
+/// leader's disk, even if that is always slow. The leader hands over when two writes in a row have
+/// been on a follower's disk for an election timeout, but not on its own. (W11)
 void LeaderHandover::leave_slow_disk() {
   constexpr std::uint64_t slow_timeouts = 300;
   const std::uint32_t timeout = options_.raft.election_timeout_ticks;
   const RaftStatus status = node_.status();
-  // The next write may have queued up behind a slow one, and be the last that the leader takes.
-  const bool has_written = std::exchange(lag_.stable, status.stable) != status.stable;
-  if (status.stable >= lag_.goal || (has_written && lag_.ticks >= timeout)) {
+  if (status.stable >= lag_.goal) {
     if (lag_.ticks > 0) lag_.was_slow = std::exchange(lag_.ticks, 0) >= timeout;
     for (const ProgressStatus& member : status.progress)
       lag_.goal = std::max(lag_.goal, member.match);

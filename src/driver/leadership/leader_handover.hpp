@@ -88,7 +88,6 @@ class LeaderHandover {
   /// The wait for the leader's disk to store what a follower has stored.
   struct Lag {
     Index goal;
-    Index stable;  // at the last tick
     std::uint32_t ticks = 0;
     bool was_slow = false;  // in the previous wait
   };
