@@ -37,6 +37,10 @@ bool Balancer::is_long_heard(NodeId member) const {
 }
 
 void Balancer::review() {
+  constexpr std::uint64_t slow_timeouts = 300;
+  const std::uint64_t slow_handovers = replica_.driver().handover().slow_handovers();
+  if (std::exchange(slow_handovers_, slow_handovers) != slow_handovers)
+    next_claim_ = context_.now + slow_timeouts * context_.options.election_timeout_ticks;
   const NodeId leader = replica_.driver().soft_state().leader.value_or(NodeId{});
   if (leader == leader_ && replica_.driver().membership() == members_) return;
   leader_ = leader;
@@ -58,7 +62,7 @@ void Balancer::consider_claim() {
   const bool has_applied = driver.applied_index() >= std::exchange(claim_goal_, status.commit);
   const bool is_fit = has_applied && driver.is_published() && driver.takes_requests() &&
                       !driver.repairs().is_damaged() && !driver.handover().is_stalled() &&
-                      !driver.handover().was_too_slow() && !context_.log.cannot_write() &&
+                      context_.now >= next_claim_ && !context_.log.cannot_write() &&
                       !context_.is_stopping;
   if (!is_fit || !status.leader || !is_long_heard(*status.leader) || !ranks_first()) return;
   replica_.notify(*status.leader, NoticeKind::claim);

@@ -41,6 +41,8 @@ class Balancer {
   bool is_claimant_ = false;
   Index claim_goal_;  // what was committed at the last look
   std::uint64_t next_hand_over_ = 0;
+  std::uint64_t slow_handovers_ = 0;  // as of the last review()
+  std::uint64_t next_claim_ = 0;      // in the host's ticks, which also pass while the group sleeps
 };
 
 }  // namespace raftkit::hub

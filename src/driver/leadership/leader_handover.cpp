@@ -145,7 +145,6 @@ std::optional<NodeId> LeaderHandover::successor_among(const std::set<NodeId>& wr
 void LeaderHandover::tick(const View& view, const Writes& writes) {
   const bool is_leader = node_.soft_state().role == Role::leader;
   if (!is_leader) transfers_.clear();
-  if (slow_ticks_ > 0) --slow_ticks_;
   if (is_leader && view.is_stopping) leave_before_stop();
   const bool leads = is_leader && view.takes_requests;
   if (leads && view.is_log_full && view.now % options_.raft.election_timeout_ticks == 0)
@@ -159,7 +158,7 @@ void LeaderHandover::tick(const View& view, const Writes& writes) {
   } else {
     attempts_ = {};
   }
-  if (leads && view.has_witness && !view.is_log_full) {
+  if (leads && (view.has_witness || options_.is_hosted) && !view.is_log_full) {
     leave_slow_disk();
   } else {
     lag_ = {};
@@ -289,10 +288,11 @@ void LeaderHandover::leave_stall(const Writes& writes) {
 }
 
 /// A witness gets only what the leader has synced, so the healthy site cannot commit without the
-/// leader's disk, even if that is always slow. The leader hands over when two writes in a row have
-/// been on a follower's disk for an election timeout, but not on its own. (W11)
+/// leader's disk, even if that is always slow. Without a witness, such a leader still refuses
+/// commands whenever max_uncommitted_bytes wait for its own disk. The leader hands over when two
+/// writes in a row have been on a follower's disk for an election timeout, but not on its own, or
+/// when one has waited twice as long behind others. (W11)
 void LeaderHandover::leave_slow_disk() {
-  constexpr std::uint64_t slow_timeouts = 300;
   const std::uint32_t timeout = options_.raft.election_timeout_ticks;
   const RaftStatus status = node_.status();
   if (status.stable >= lag_.goal) {
@@ -301,10 +301,13 @@ void LeaderHandover::leave_slow_disk() {
       lag_.goal = std::max(lag_.goal, member.match);
     if (status.stable >= lag_.goal) return;
   }
-  if (++lag_.ticks != timeout || !lag_.was_slow || status.transfer_target) return;
+  // A disk that has finished nothing meanwhile may hang only once. leave_stall() deals with that.
+  const bool is_second = ++lag_.ticks == timeout && lag_.was_slow;
+  const bool has_queued = lag_.ticks == 2 * timeout && log_.waited() < lag_.ticks;
+  if (!(is_second || has_queued) || status.transfer_target) return;
   const auto successors = working(possible_successors(status, connected_, true));
   if (successors.empty()) return;
-  slow_ticks_ = slow_timeouts * timeout;
+  ++slow_handovers_;
   hand_over(successors.front(), StallReport::Part::log, timeout);
 }
 

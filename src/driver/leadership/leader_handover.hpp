@@ -75,8 +75,8 @@ class LeaderHandover {
   [[nodiscard]] bool is_replaceable() const { return is_blocked() && may_have_successor_; }
   /// Returns whether it has been blocked since this node became the leader.
   [[nodiscard]] bool was_blocked() const { return blocked_in_ == node_.term(); }
-  /// Returns whether this member has recently handed over because its disk was slow.
-  [[nodiscard]] bool was_too_slow() const { return slow_ticks_ > 0; }
+  /// Returns how often this member has handed over because its disk was slow.
+  [[nodiscard]] std::uint64_t slow_handovers() const { return slow_handovers_; }
 
  private:
   /// The attempts of a leader whose log or state machine is late.
@@ -114,7 +114,7 @@ class LeaderHandover {
   std::map<NodeId, std::int64_t> transfers_;  // by target, since this node became the leader
   Attempts attempts_;
   Lag lag_;
-  std::uint64_t slow_ticks_ = 0;     // for which was_too_slow() still holds
+  std::uint64_t slow_handovers_ = 0;
   std::uint32_t blocked_ticks_ = 0;  // up to an election timeout
   std::optional<Term> blocked_in_;
   bool may_have_successor_ = false;

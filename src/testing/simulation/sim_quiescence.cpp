@@ -42,7 +42,8 @@ Unmet unmet_by_leader(SimWorld& world, const SimGroup& group) {
   // A member that has handed over because its disk was slow waits for minutes before it claims.
   // The members of lower rank do not claim in its place.
   const auto waits = [&](const SimReplica* each) {
-    return is_better(each) && each->host().faults.had_slow_disk;
+    return is_better(each) && each->host().faults.had_slow_disk &&
+           each->driver().handover().slow_handovers() > 0;
   };
   if (host.balance_leaders && !group.has_single_node() && std::ranges::any_of(members, is_better) &&
       !world.marks.excuses(std::ranges::any_of(members, waits),

@@ -297,4 +297,21 @@ TEST_CASE("A leader hands over if its disk alone is always slow", "[witness][W11
   CHECK(group.leads(are_both_slow ? 1 : 2));
 }
 
+TEST_CASE("A write that has queued up behind a slow one counts as the second", "[witness][W11]") {
+  Group group({2, 1});
+  group.hold(1, Port::disk);
+  for (const char* command : {"a", "b"}) {
+    group.propose(1, command);
+    group.settle();
+  }
+  group.tick_all(kTimeout + 2);
+
+  auto& writes = group.ports(1).writes;
+  group.node(1).persisted(writes.front().id, {});
+  writes.erase(writes.begin());
+  group.tick_all(kTimeout + 2);
+
+  CHECK(group.successors().size() == 1);
+}
+
 }  // namespace raftkit::test::witness::driver_test
