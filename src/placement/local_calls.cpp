@@ -33,6 +33,7 @@ class LocalCalls::Held final : public detail::Call {
   }
   void take_back() override {
     is_begun_ = false;
+    was_refused = true;
     if (done && caller != nullptr) caller->take_back();
   }
   [[nodiscard]] bool has_ended() const override {
@@ -52,9 +53,11 @@ class LocalCalls::Held final : public detail::Call {
   Done done;
   detail::CallPtr caller;
   std::weak_ptr<runtime::StateRead> read;
-  std::optional<Index> goal;  // what the group had committed by the call's first tick
+  Index goal;  // what the group had committed when the replica last had kept up
+  std::uint64_t goal_since = 0;
   bool is_query = false;
   bool is_plain = false;
+  bool was_refused = false;
 
  private:
   bool is_begun_ = false;
@@ -128,13 +131,18 @@ bool LocalCalls::should_give_back(Held& call) const {
   const auto group = call.group.lock();
   if (group == nullptr) return false;
   const driver::Driver& own = group->replica().driver();
-  if (!call.goal) call.goal = std::max(own.heard_commit(), own.dispatched().last.index);
+  if (own.applied_index() >= call.goal) {
+    call.goal = std::max(own.heard_commit(), own.dispatched().last.index);
+    call.goal_since = site_.now();
+  }
+  // A leader that is short of room takes its own callers' commands first.
+  const bool lags =
+      site_.now() - call.goal_since >= site_.timeout_ticks() || (call.was_refused && !own.leads());
   const std::uint64_t waited = site_.now() - call.since;
   if (waited <= site_.timeout_ticks() || own.membership()->members.size() == 1) return false;
   // A replica that stops still finishes what it has, and a repetition could not return to it.
   if (!own.takes_requests()) return own.handover().is_stalled() && call.demand == Demand::prompt;
-  return usable({group->id(), call.demand}) == nullptr ||
-         (call.demand == Demand::prompt && own.applied_index() < *call.goal) ||
+  return usable({group->id(), call.demand}) == nullptr || (call.demand == Demand::prompt && lags) ||
          (!own.soft_state().leader && waited > timeouts_per_election * site_.timeout_ticks());
 }
 
