@@ -218,6 +218,11 @@ void Planner::review_group(GroupId id, const Survey::Group& seen) {
     wait(id, "no listed host has a replica; run `raftkit-ctl add-group` if the group is a new one");
   } else if (next.stage == Stage::placed) {
     wait(id, "no leader has reported");
+    // The move of a group that has lost its quorum must not hold up the healing of the others.
+    const auto goes_on = [&](const auto& move) {
+      return move.first.first == id && survey_.now < move.second.seen_at + rules_.steady_ticks;
+    };
+    if (std::ranges::any_of(survey_.moves, goes_on)) ++hidden_moves_;
   }
   if (!next.founders.empty()) order_founding(id, seen);
   for (const NodeId host : next.hosts)

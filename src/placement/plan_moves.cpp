@@ -161,7 +161,9 @@ void Planner::explain_lack_of_target(const Group& group, NodeId from) {
 
 /// It prefers the smallest replica that suffices, and otherwise the largest.
 void Planner::relieve(NodeId host) {
-  if (room_.excess_of(host) == 0) return;
+  if (!room_.is_above_limit(host)) return;
+  if (room_.excess_of(host) == 0)
+    return say(host, " is low on disk space until it has erased the replicas that leave it");
   std::vector<Group*> own;
   for (Group& group : groups_) {
     if (!group.is_busy && group.id != kHostListGroup && std::ranges::count(group.voters, host) > 0)

@@ -76,7 +76,7 @@ class Planner {
     return survey_.now < time + rules_.grace_ticks;
   }
   [[nodiscard]] bool may_begin_move() const {
-    return plan_.overview.moves.size() < rules_.max_moves;
+    return plan_.overview.moves.size() + hidden_moves_ < rules_.max_moves;
   }
 
   const HostList& list_;
@@ -85,13 +85,14 @@ class Planner {
   Plan plan_;
   Spread spread_{list_};
   Room room_{survey_};
-  std::set<NodeId> used_;        // by any group
-  Hosts active_;                 // neither retired nor dead
-  Hosts targets_;                // those of them that may get a replica now
-  Hosts avoided_;                // They would be targets, but a move to them has failed.
-  Hosts missing_;                // They have replicas, are not retired, and do not report.
-  bool are_hosts_known_ = true;  // Each host has reported, or has had its time.
-  bool is_calm_ = true;          // All active hosts have been reporting for a while.
+  std::set<NodeId> used_;         // by any group
+  Hosts active_;                  // neither retired nor dead
+  Hosts targets_;                 // those of them that may get a replica now
+  Hosts avoided_;                 // They would be targets, but a move to them has failed.
+  Hosts missing_;                 // They have replicas, are not retired, and do not report.
+  bool are_hosts_known_ = true;   // Each host has reported, or has had its time.
+  bool is_calm_ = true;           // All active hosts have been reporting for a while.
+  std::size_t hidden_moves_ = 0;  // of groups that are electing a leader
   std::vector<Group> groups_;
   std::map<std::string, std::set<GroupId>> waiting_;
 };

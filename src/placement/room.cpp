@@ -53,9 +53,14 @@ bool Room::fits(GroupId group, NodeId host, Purpose purpose) const {
   return disk->free_bytes >= kept + margin + arriving;
 }
 
-std::uint64_t Room::excess_of(NodeId host) const {
+bool Room::is_above_limit(NodeId host) const {
   const DiskUse* disk = disk_of(host);
-  if (disk == nullptr || disk->free_bytes >= disk->kept_bytes) return 0;
+  return disk != nullptr && disk->free_bytes < disk->kept_bytes;
+}
+
+std::uint64_t Room::excess_of(NodeId host) const {
+  if (!is_above_limit(host)) return 0;
+  const DiskUse* disk = disk_of(host);
   const std::uint64_t lacking = disk->kept_bytes - disk->free_bytes;
   return lacking - std::min(lacking, bytes_of(leaving_bytes_, host));
 }

@@ -24,7 +24,8 @@ class Room {
   void count(GroupId group, NodeId from, NodeId to);
 
   [[nodiscard]] bool fits(GroupId group, NodeId host, Purpose purpose) const;
-  /// Returns how much the host must give up to reach its limit.
+  [[nodiscard]] bool is_above_limit(NodeId host) const;
+  /// Returns how much the host must give up to reach its limit, beyond what is leaving it.
   [[nodiscard]] std::uint64_t excess_of(NodeId host) const;
   /// Returns whether any figure may still change through a move.
   [[nodiscard]] bool has_moves() const { return !arriving_.empty(); }

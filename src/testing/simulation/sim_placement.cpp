@@ -234,10 +234,8 @@ void SimPlacement::check_move(SimGroup& group, SimHost& target) {
     return !each.second.membership().learners.empty();
   };
   // A coordinator cannot count the moves of a group whose leader does not report.
-  if (!is_untroubled() || world_.now() < elected_at_ + 2 * world_.settings.node.election_timeout)
-    return;
-  require(std::cmp_less(std::ranges::count_if(world_.groups, is_moving),
-                        world_.settings.placement.max_moves),
+  require(!is_untroubled() || std::cmp_less(std::ranges::count_if(world_.groups, is_moving),
+                                            world_.settings.placement.max_moves),
           "caution: more replicas move at once than max_moves allows");
 }
 
@@ -263,11 +261,6 @@ void SimPlacement::watch_quorums() {
     };
     if (group.faults > 0 || !core::is_quorum(group.membership(), works))
       lacked_quorum_at_[id] = world_.now();
-    for (const auto& [member, replica] : group.replicas) {
-      if (!replica->is_up() || replica->driver().term() <= terms_[id]) continue;
-      terms_[id] = replica->driver().term();
-      elected_at_ = world_.now();
-    }
   }
 }
 
@@ -361,7 +354,11 @@ void SimPlacement::settle() {
     require(load_of(*each) == 0 || 10 * space.free_bytes >= space.used_bytes,
             "room: host ",
             each->id(),
-            " keeps replicas on a disk that is nearly full");
+            " keeps replicas on a disk that is nearly full: ",
+            space.free_bytes,
+            " bytes are free, and ",
+            space.used_bytes,
+            " are used");
   }
   check_places();
   check_leaders();

@@ -76,8 +76,6 @@ class SimPlacement {
   SimTime next_purchase_{0};
   SimTime disturbed_at_{0};
   std::map<GroupId, SimTime> lacked_quorum_at_;
-  std::map<GroupId, Term> terms_;
-  SimTime elected_at_{0};  // when the term of any group last rose
 
   struct Trouble {
     SimTime began;

@@ -358,6 +358,31 @@ TEST_CASE("A move that has just ended counts until its target has measured it", 
   CHECK(text_of(make_plan(list, survey, rules())) == "move 2 3>4;");
 }
 
+TEST_CASE("A move counts against max_moves while its group elects a leader", "[placement]") {
+  const Situation situation{.voters = {{1, 2, 3}, {2, 1, 3}}, .retired = {3}};
+  const placement::HostList list = list_of(situation);
+  placement::Survey survey;
+  const auto orders_at = [&](std::uint64_t now) {
+    placement::Survey::Round round = round_of(situation, list, now);
+    round.reports.at(NodeId{1}).led.clear();
+    survey.take(list, round, rules());
+    return text_of(make_plan(list, survey, rules()));
+  };
+  survey.take(list, round_of(situation, list, 0), rules());
+  survey.note_moves({{placement::Order::Kind::move, GroupId{1}, NodeId{3}, NodeId{4}}});
+
+  CHECK(orders_at(kSteadyTicks - 1).empty());
+  CHECK(orders_at(kSteadyTicks) == "move 2 3>4;");
+}
+
+TEST_CASE("A host above its limit is named until it has erased an old replica", "[placement]") {
+  const placement::Plan plan = plan_for({.free = {50, 50, 50, 10}, .sizes = {10}, .stale = 4});
+
+  CHECK(text_of(plan).empty());
+  CHECK_THAT(Catch::Detail::stringify(plan.overview.waiting),
+             Catch::Contains("until it has erased the replicas that leave it"));
+}
+
 TEST_CASE("A host in a crash loop is replaced, and one that recovers in between is not",
           "[placement]") {
   const std::uint64_t working_ticks = GENERATE(kSteadyTicks / 2, kSteadyTicks);
