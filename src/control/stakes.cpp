@@ -144,9 +144,12 @@ Result<void> check_survivor(const ClusterView& view, GroupId id, NodeId host) {
   const auto own = lost.replicas.find(host);
   if (own == lost.replicas.end() || !own->second.is_sound)
     return refusal("there is no sound copy of the data here: run this on another survivor");
-  if (std::ranges::count(own->second.members, host, &MemberReport::host) == 0)
-    return refusal("this member was removed");
-  const std::set<NodeId> best = newest_logs(lost);
+  GroupView members = lost;
+  std::erase_if(members.replicas, [](const auto& each) {
+    return std::ranges::count(each.second.members, each.first, &MemberReport::host) == 0;
+  });
+  if (!members.replicas.contains(host)) return refusal("this member was removed");
+  const std::set<NodeId> best = newest_logs(members);
   if (best.contains(host)) return {};
   return refusal(view.name_of(*best.begin()) + " has a newer log: run this there");
 }

@@ -137,12 +137,13 @@ void SimReturns::return_after_recovery() {
   pass(2 * kRound);
 }
 
-/// Does what `raftkit-ctl recover` and `restore` do, if the group has no quorum.
+/// Does what `raftkit-ctl recover` and `restore` do, if the group has no quorum. The tool refuses a
+/// member that was removed.
 void SimReturns::recover(const std::vector<SimHost*>& survivors, GroupId group) {
   const SimReplica* best = nullptr;
   for (const SimHost* host : survivors) {
     const SimReplica* own = host->find(group);
-    if (own != nullptr &&
+    if (own != nullptr && own->driver().membership()->contains(own->id()) &&
         (best == nullptr || own->driver().last_entry() > best->driver().last_entry()))
       best = own;
   }
@@ -154,6 +155,7 @@ void SimReturns::recover(const std::vector<SimHost*>& survivors, GroupId group) 
   if (group != kHostListGroup) known_.at(group) = std::make_shared<Known>();
   SimHost& host = best != nullptr ? best->host() : *survivors.front();
   ReplicaOptions options{.force_new_group = true};
+  if (best == nullptr && host.log().member_of(group)) host.manager().order(group, {});
   if (best == nullptr && group != kHostListGroup)
     options = {.founders = {host.describe(host.id())}, .generation = world_.random.next() | 1U};
   world_.marks.hit_if(best != nullptr, "returns: after a recovery");
