@@ -1,6 +1,8 @@
 // raftkit's error codes, and the class that pairs a code with a message.
 #pragma once
 
+#include <concepts>
+#include <iosfwd>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -108,6 +110,12 @@ class [[nodiscard]] Error {
 
   friend bool operator==(const Error& error, Errc code) {
     return error.code_ == make_error_code(code);
+  }
+  /// Prints message(). It is a template, so that a program's own operator takes precedence.
+  template <class Traits, std::same_as<Error> Self>
+  friend std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
+                                                      const Self& error) {
+    return out << error.message();
   }
 
  private:

@@ -206,6 +206,24 @@ struct ProgramStart {
                                                int argc,
                                                const char* const* argv);
 
+/// Does the same for a member with flags of its own, which `add_flags` adds to the table:
+///
+///     start_program(options, argc, argv, [&](config::OptionTable& table) {
+///       table.add({.name = "port", .help = "Port for clients."}, config::bind(port, {1, 65535}));
+///     });
+[[nodiscard]] std::optional<int> start_program(
+    LaunchOptions& options,
+    int argc,
+    const char* const* argv,
+    const std::function<void(config::OptionTable&)>& add_flags);
+
+/// Does the same for a host with flags of its own.
+[[nodiscard]] std::optional<int> start_program(
+    HostLaunchOptions& options,
+    int argc,
+    const char* const* argv,
+    const std::function<void(config::OptionTable&)>& add_flags);
+
 /// Logs why the process cannot start. Returns the exit status 1.
 [[nodiscard]] int report(LogSink& log, const Error& error);
 

@@ -7,6 +7,7 @@
 #include <iosfwd>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -59,7 +60,9 @@ class Replica {
   }
 
   /// Proposes the request of a client that has its own session, as Session::async_forward() does.
-  /// Gives a Result<ProposeResult>.
+  /// Gives a Result<ProposeResult>. With PlacementOptions, the call works on any host as propose()
+  /// does. It then tries other replicas for SessionClientOptions::retry_for, and its error covers
+  /// all those attempts.
   template <class Done = detail::Wait>
   [[nodiscard]] auto forward(SessionRequest request,
                              const CallLimits& limits = {},
@@ -73,6 +76,26 @@ class Replica {
   template <class Done = detail::Wait>
   [[nodiscard]] auto query(Bytes question, const CallLimits& limits = {}, Done done = {}) const {
     return call(std::move(done), &Replica::start_query, limits, std::move(question));
+  }
+
+  /// Waits until the answer to `question` differs from `known`, and gives it as query() does. It
+  /// misses no change that lasts, but it may miss one that the next commands undo. Only commands
+  /// make it look again, and it lets an idle group sleep. With PlacementOptions, it works on any
+  /// host and follows the group's moves.
+  ///
+  /// Errors:
+  /// - timed_out: CallLimits::timeout has passed. Without one, the call waits for any time.
+  /// - overloaded: The watches of this host or member take 128 MiB. Each counts 1 KiB, and the
+  ///   sizes of `question` and `known`.
+  /// - no_leader: The replica has lost touch with its group, and no other one could be asked.
+  /// - Those of query().
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto watch(Bytes question,
+                           Bytes known,
+                           const CallLimits& limits = {},
+                           Done done = {}) const {
+    return call(
+        std::move(done), &Replica::start_watch, limits, std::move(question), std::move(known));
   }
 
   /// Gives the hosts of the group's replicas as a Result<std::vector<Member>>, with the attributes
@@ -275,6 +298,7 @@ class Replica {
 
  private:
   friend class Service;
+  friend class assembly::RunningService;
   using Reader = std::function<void(const StateMachine&)>;
   using PositionedReader = std::function<void(const StateMachine&, const ReadPosition&)>;
 
@@ -294,6 +318,16 @@ class Replica {
 
   template <class Machine, class Start, class Look, class Done>
   [[nodiscard]] auto read_with(Start start, Look look, const CallLimits& limits, Done done) const {
+    constexpr bool is_reader = std::is_invocable_v<Look&, const Machine&> ||
+                               std::is_invocable_v<Look&, const Machine&, const ReadPosition&>;
+    static_assert(is_reader,
+                  "the function of a read must take the state machine as const Machine&");
+    if constexpr (is_reader)
+      return run_read<Machine>(start, std::move(look), limits, std::move(done));
+  }
+
+  template <class Machine, class Start, class Look, class Done>
+  [[nodiscard]] auto run_read(Start start, Look look, const CallLimits& limits, Done done) const {
     const auto at = [own = std::make_shared<Look>(std::move(look))](const Machine& machine,
                                                                     const ReadPosition& position) {
       if constexpr (std::is_invocable_v<Look&, const Machine&>) {
@@ -342,6 +376,10 @@ class Replica {
                      const CallLimits& limits,
                      Bytes command) const;
   void start_query(detail::Answer<Bytes> answer, const CallLimits& limits, Bytes question) const;
+  void start_watch(detail::Answer<Bytes> answer,
+                   const CallLimits& limits,
+                   Bytes question,
+                   Bytes known) const;
   void start_locate(detail::Answer<std::vector<Member>> answer) const;
   void start_forward(detail::Answer<ProposeResult> answer,
                      const CallLimits& limits,
@@ -416,6 +454,12 @@ struct ServiceOptions {
   /// wait up to HostOptions::max_held_bytes instead of `max_waiting_bytes`, and the default of
   /// `max_answer_bytes` is 16 MiB.
   SessionClientOptions sessions = {.session = {.max_unanswered = 1024}, .max_waiting_bytes = {}};
+  /// The service calls this once for each term in which a replica here leads its group, when the
+  /// replica has applied all commands of earlier leaders. It runs on a thread of its own, and may
+  /// block until the token asks it to stop. That happens when the leadership or the Service ends.
+  /// A group's next call waits until it has returned. Another host may lead before this one knows
+  /// it, so propose with Replica::propose_in_term().
+  std::function<void(const Replica&, Term, std::stop_token)> while_leading = {};
 };
 
 /// A running member or host, which owns its threads. The calls that it inherits from Replica go to

@@ -24,6 +24,10 @@
 
 namespace raftkit {
 
+namespace runtime {
+class GroupClock;
+}
+
 /// The log index of the entry that opened the session; never 0. Easy to guess: who lets strangers
 /// in must check by its own means that a session belongs to the client that names it.
 struct SessionId : detail::StrongInt<SessionId> {
@@ -86,7 +90,8 @@ using SessionRequest =
     std::variant<PlainCommand, OpenSession, SessionCommand, KeepSessionAlive, CloseSession>;
 
 /// The command to be proposed; at most 64 bytes longer than the command within. `cluster_time` is
-/// what ClusterClock::now() says on the member that proposes it, anew for each attempt.
+/// what ClusterClock::now() says on the member that proposes it, anew for each attempt. A leader
+/// whose state machine has a clock replaces it with its own time.
 /// Errors: invalid_option, invalid_argument: a number out of its bounds, or an empty command.
 /// Threads: any.
 [[nodiscard]] Result<Bytes> encode_session_request(const SessionRequest& request,
@@ -142,20 +147,19 @@ struct SessionAnswer {
 /// Errors: malformed. Threads: any.
 [[nodiscard]] Result<SessionAnswer> decode_session_answer(const Bytes& result);
 
-/// Cluster time: milliseconds that the cluster has been running, as all members agree. The time of
-/// a state is the greatest of the stamps in the commands that were applied; this object tells a
-/// member what to stamp: the time of its own state when it first saw one, and what has passed here
-/// since, or what another member says, if that is more.
+/// One replica's view of the cluster time, which counts the milliseconds for which its group has
+/// been running. Give each replica a clock of its own, and return it from
+/// StateMachine::clock_of_sessions(). The leader then stamps every request as it appends it, and
+/// the other replicas follow the leader's clock.
 ///
-/// So cluster time goes no faster than the fastest member's clock and knows no wall clock. It
-/// stands still while no member's process runs. While nothing is proposed, or can be, only that of
-/// the state stands still; the members that run count on, and the first request that one of them
-/// proposes brings it all at once. So an outage that is longer than a session's timeout ends the
-/// session before its client can use it again: let `timeout` be more than the longest outage that
-/// retries shall survive.
+/// - Between two commands, the time never advances by more than has passed on the fastest member's
+///   monotonic clock, plus 1 ms. It never goes back, and it knows no time of day.
+/// - It goes on through sleep, restarts and moves while a replica runs that has the last command
+///   and can reach the next leader. Each change of the leader loses the time that a message takes.
+/// - It stands still while no such replica runs, and after 30 days without a command.
 ///
-/// One request advances the state's time by 30 days and 1 ms at most: a wrong stamp can end every
-/// session, but no later one lives for ever.
+/// The time also passes while no command can be committed. So an outage that is longer than a
+/// session's timeout ends the session before its client can use it again.
 ///
 /// Thread-safe.
 class ClusterClock {
@@ -166,19 +170,26 @@ class ClusterClock {
 
   /// The state that this member has applied is of this time.
   void observe(std::uint64_t cluster_time);
-  /// 0 until something was observed.
+  /// Returns the cluster time as this replica knows it, or 0 if it knows none yet. A query may use
+  /// it, but apply() must not. The next command can have an earlier time, by the clocks' drift or
+  /// by what a change of the leader loses.
   [[nodiscard]] std::uint64_t now() const;
 
  private:
+  friend class runtime::GroupClock;
   struct Base {
     std::uint64_t cluster_time = 0;
     std::uint64_t local_time = 0;
   };
   [[nodiscard]] std::uint64_t at(std::uint64_t local_time) const;
+  /// Also goes back, but not behind the state, and not if several groups share the clock.
+  void set(std::uint64_t cluster_time);
 
   std::function<std::uint64_t()> local_time_;
-  mutable std::mutex mutex_;  // guards base_: written by the apply worker, read by whoever proposes
+  mutable std::mutex mutex_;  // guards what follows: the apply worker and the strand write it
   std::optional<Base> base_;
+  std::uint64_t state_time_ = 0;
+  std::size_t groups_ = 0;
 };
 
 /// A state machine in memory and, in front of it, the sessions of its clients: they are part of its
@@ -194,8 +205,8 @@ class ClusterClock {
 /// Threads: as StateMachine; clock() on any.
 class SessionStateMachine final : public StateMachine {
  public:
-  /// `machine` must outlive this. `clock` is for those who propose on this member, and null if none
-  /// does. Errors: not_supported: `machine` is on_disk. Such a one keeps its applied index
+  /// `machine` must outlive this. `clock` is this replica's own. If it is null, the proposers'
+  /// stamps count. Errors: not_supported: `machine` is on_disk. Such a one keeps its applied index
   /// atomically with its data, which the sessions, in memory, would not be part of: after a restart
   /// a command could be applied again.
   [[nodiscard]] static Result<std::unique_ptr<SessionStateMachine>> create(
@@ -242,6 +253,14 @@ class SessionStateMachine final : public StateMachine {
   [[nodiscard]] bool survives_full_disk() const override { return machine_->survives_full_disk(); }
   /// Asks the wrapped state machine.
   void require_room_to_apply() override { machine_->require_room_to_apply(); }
+  /// Returns the answer of the wrapped state machine.
+  [[nodiscard]] std::optional<TimedCommand> next_timed_command() const override {
+    return machine_->next_timed_command();
+  }
+  /// Returns the answer of the wrapped state machine.
+  [[nodiscard]] bool answers_queries_in_parallel() const override {
+    return machine_->answers_queries_in_parallel();
+  }
 
  private:
   class Impl;

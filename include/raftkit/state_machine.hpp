@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -32,6 +33,14 @@ struct Command {
   /// The group's Membership::level at this entry. apply() must do what the program of that version
   /// does, because other members may run it.
   std::uint32_t level = 0;
+};
+
+/// A command that a state machine wants to have applied at a later time.
+struct TimedCommand {
+  /// The Command::cluster_time at which the command is due.
+  std::uint64_t at = 0;
+  /// The payload that apply() gets. It has at least one byte.
+  Bytes command;
 };
 
 /// The versions of the commands that a state machine can apply. A release that adds a command, or
@@ -140,8 +149,9 @@ class StateMachine {
   /// as long as it keeps the result. Replica::read_in_parallel() calls it. Threads: any.
   [[nodiscard]] virtual std::shared_ptr<const void> pin_state_for_thread() const { return nullptr; }
 
-  /// Answers Replica::query(), which may come from another host. It runs as a linearizable read,
-  /// and its error goes to the caller.
+  /// Answers Replica::query() and Replica::watch(), which may come from another host. It runs as a
+  /// linearizable read, and its error goes to the caller. ClusterClock::now() of the sessions'
+  /// clock tells it the cluster time.
   [[nodiscard]] virtual Result<Bytes> answer_query(const Bytes& /*query*/) const {
     return Error(Errc::not_supported, "the state machine does not implement answer_query()");
   }
@@ -154,6 +164,21 @@ class StateMachine {
   /// The node calls this before apply(). Throw DiskFull to pause the replica without interrupting a
   /// call of apply().
   virtual void require_room_to_apply() {}
+
+  /// Returns the state's next deadline and the command for it, or nothing. The leader calls this
+  /// after each apply(), and proposes the command once when the cluster time reaches the deadline.
+  /// Other commands may overtake it, so it must check Command::cluster_time to see what is due. If
+  /// the deadline is still the same afterwards, the command is repeated a heartbeat interval later.
+  /// The state machine needs sessions with a clock.
+  [[nodiscard]] virtual std::optional<TimedCommand> next_timed_command() const {
+    return std::nullopt;
+  }
+
+  /// Return true if answer_query() may run on several threads while any other method does. Queries
+  /// and watches then do not hold up commands, and each runs inside pin_state_for_thread(). That is
+  /// safe for a RocksDbStateMachine whose queries read only database(). The thread that creates the
+  /// node calls it.
+  [[nodiscard]] virtual bool answers_queries_in_parallel() const { return false; }
 };
 
 /// Where a state machine may keep its data.

@@ -45,8 +45,8 @@ using SessionRecords = std::map<std::string, std::optional<std::string>>;
 /// machine's.
 class StoredSessions {
  public:
-  /// Makes an empty table of sessions. `clock` serves the callers that propose on this member. It
-  /// may be null if there are none.
+  /// Makes an empty table of sessions. `clock` is this replica's own, which the state machine also
+  /// returns from clock_of_sessions(). If it is null, the proposers' stamps count.
   explicit StoredSessions(std::shared_ptr<ClusterClock> clock);
   /// Takes over the sessions of another object.
   StoredSessions(StoredSessions&&) noexcept;

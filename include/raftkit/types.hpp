@@ -3,8 +3,10 @@
 #pragma once
 
 #include <compare>
+#include <concepts>
 #include <cstdint>
 #include <functional>
+#include <iosfwd>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -22,6 +24,17 @@ struct StrongInt {
   constexpr explicit StrongInt(std::uint64_t number) : value(number) {}
 
   friend constexpr auto operator<=>(const StrongInt&, const StrongInt&) = default;
+  /// Prints the number as to_string() does, or else in decimal. It is a template, so that a
+  /// program's own operator takes precedence.
+  template <class Traits, std::same_as<Tag> Self>
+  friend std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
+                                                      const Self& number) {
+    if constexpr (requires { to_string(number); }) {
+      return out << to_string(number);
+    } else {
+      return out << std::to_string(number.value);
+    }
+  }
 
   std::uint64_t value = 0;
 };
@@ -96,6 +109,12 @@ struct EntryId {
   Index index;
 
   friend constexpr auto operator<=>(const EntryId&, const EntryId&) = default;
+  /// Prints the ID as to_string() does.
+  template <class Traits, std::same_as<EntryId> Self>
+  friend std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
+                                                      const Self& entry) {
+    return out << to_string(entry);
+  }
 };
 
 /// Lower-case hexadecimal without leading zeros, as etcd prints member and cluster IDs.
@@ -108,6 +127,11 @@ struct EntryId {
 /// that is not such a number.
 [[nodiscard]] std::optional<NodeId> parse_node_id(std::string_view text);
 [[nodiscard]] std::string to_string(ClusterId cluster);
+/// Returns the group's number in decimal.
+template <std::same_as<GroupId> Id>
+[[nodiscard]] std::string to_string(Id group) {
+  return std::to_string(group.value);
+}
 /// "term/index".
 [[nodiscard]] std::string to_string(const EntryId& entry);
 

@@ -127,7 +127,11 @@ void poll_for_failure(const std::shared_ptr<Shutdown<Host>>& shutdown) {
 }
 
 template <class Options>
-std::optional<int> start_plain_program(Options& options, int argc, const char* const* argv) {
+std::optional<int> start_plain_program(
+    Options& options,
+    int argc,
+    const char* const* argv,
+    const std::function<void(config::OptionTable&)>& add_flags = {}) {
   const std::string path = argc > 0 ? *argv : "raftkit";
   const std::string version = std::to_string(RAFTKIT_VERSION_MAJOR) + "." +
                               std::to_string(RAFTKIT_VERSION_MINOR) + "." +
@@ -150,6 +154,7 @@ std::optional<int> start_plain_program(Options& options, int argc, const char* c
                 config::bind_plain(options.member.initial_backup));
     }
   }
+  if (add_flags) add_flags(table);
   const ProgramStart start = start_program(table, options.member, argc, argv);
   if (start.log != nullptr) options.log_sink = start.log;
   return start.exit_status;
@@ -182,6 +187,20 @@ std::optional<int> start_program(LaunchOptions& options, int argc, const char* c
 
 std::optional<int> start_program(HostLaunchOptions& options, int argc, const char* const* argv) {
   return start_plain_program(options, argc, argv);
+}
+
+std::optional<int> start_program(LaunchOptions& options,
+                                 int argc,
+                                 const char* const* argv,
+                                 const std::function<void(config::OptionTable&)>& add_flags) {
+  return start_plain_program(options, argc, argv, add_flags);
+}
+
+std::optional<int> start_program(HostLaunchOptions& options,
+                                 int argc,
+                                 const char* const* argv,
+                                 const std::function<void(config::OptionTable&)>& add_flags) {
+  return start_plain_program(options, argc, argv, add_flags);
 }
 
 int report(LogSink& log, const Error& error) {

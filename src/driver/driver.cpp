@@ -70,6 +70,10 @@ Driver::Driver(const DriverOptions& options,
   publication_.set_origin(recovered.origin);
   publication_.hold_level(options.lowest_hold());
   payload_limits_.review();
+  if (options.clock != nullptr) {
+    options.clock->begin(last_entry());
+    proposals_.set_stamp([this](Proposal& proposal) { stamp(proposal); });
+  }
   if (recovered.promise_milliseconds > options.self.settings.promise_milliseconds)
     promise_.inherit(ports.now() + recovered.promise_milliseconds * 1'000'000);
 }
@@ -304,7 +308,10 @@ void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
   };
   const bool is_change =
       std::ranges::count(request.proposals, EntryType::membership, &Proposal::type) > 0;
-  if (leads() && !refusal() && std::ranges::all_of(request.proposals, fits) &&
+  const bool may_append = leads() && !refusal() && !awaits_time();
+  if (may_append && options_.clock != nullptr)
+    std::ranges::for_each(request.proposals, [this](Proposal& each) { stamp(each); });
+  if (may_append && std::ranges::all_of(request.proposals, fits) &&
       membership_requests_.are_still_valid(request.proposals)) {
     // Answered before the entries themselves are sent, so that their sender knows where to expect
     // them.
@@ -319,9 +326,24 @@ void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
 /// their results.
 bool Driver::may_submit() const {
   if (life_.is_about_to_end(now_) || failover_.follows_departed_leader()) return false;
-  if (leads()) return true;
+  if (leads()) return !awaits_time();
   return has_been_member() ? !is_leaving(options_.self.id)
                            : !proposals_.has_commands_under_way(true);
+}
+
+/// Nodes 1 and 2 restart, and elect node 1 before node 3 has told them the time. The first command
+/// would set the clock of node 3 back by all the time for which the group was idle. (T3)
+bool Driver::awaits_time() const {
+  if (options_.clock == nullptr || options_.clock->has_seen_stamp() || is_new() ||
+      now_ >= seen_.changed_at + options_.raft.election_timeout_ticks)
+    return false;
+  return std::ranges::any_of(membership()->members, [this](const Member& each) {
+    return !each.is_witness && is_connected(each.id) && reports_.awaits_report_of(each.id);
+  });
+}
+
+void Driver::stamp(Proposal& proposal) {
+  if (proposal.type == EntryType::normal) options_.clock->stamp(proposal.payload, term(), applied_);
 }
 
 /// A member gets no entries after its removal, so it would never learn what became of a command
@@ -502,6 +524,7 @@ void Driver::carry_out(Ready& ready) {
 
 void Driver::on_soft_state(const SoftState& state) {
   seen_.term = node_.term();
+  seen_.changed_at = now_;
   lease_.revoke();
   reports_.renew();
   // Proposals of distant followers are still on their way, and must be refused.
@@ -534,6 +557,7 @@ void Driver::write(PersistBatch&& batch, std::optional<SnapshotMeta> restore) {
     retention_.schedule().installed(snapshot);
     proposals_.on_skipped(snapshot);
   }
+  if (options_.clock != nullptr) options_.clock->on_write(batch);
   if (batch.hard_state) written_ = *batch.hard_state;
   if (batch.hard_state && probation_.verdict())
     batch.hard_state->voted_for = probation_.verdict()->as_vote();

@@ -203,6 +203,7 @@ class Driver final : public DriverState,
     std::size_t pending_proposals = 0;
     bool relies_on_witness = false;
     bool leads = false;
+    std::uint64_t changed_at = 0;  // the tick at which the term or the leader last changed
     std::size_t differing_peers = 0;
     std::uint32_t uncounted_votes = 0;  // since it last had a leader
   };
@@ -230,6 +231,8 @@ class Driver final : public DriverState,
   void maybe_stop_as_removed();
   [[nodiscard]] bool is_leaving(NodeId member) const;
   [[nodiscard]] bool may_submit() const;
+  [[nodiscard]] bool awaits_time() const;
+  void stamp(Proposal& proposal);
   /// Whether the core took it in.
   bool step(Envelope&& envelope);
   /// Returns whether the message is not for the core, because of a promise or a blocked leader.

@@ -11,6 +11,7 @@
 
 #include "driver/reports/data_loss.hpp"
 #include "driver/snapshotter.hpp"
+#include "driver/timekeeper.hpp"
 
 namespace raftkit::driver {
 
@@ -47,6 +48,7 @@ struct DriverOptions {
   std::uint32_t tick_milliseconds = 100;
   bool withdraws_verdict = false;
   bool waits_with_verdict = false;
+  Timekeeper* clock = nullptr;  ///< null if the commands carry no time; it outlives the driver
 
   [[nodiscard]] std::optional<std::uint32_t> lowest_hold() const {
     if (held_level && cluster_hold) return std::min(held_level, cluster_hold);

@@ -79,10 +79,11 @@ void Proposals::refuse_other_terms(const RawNode& node) {
   std::erase_if(queue_, [](const Queued& queued) { return !queued.waiter.handler; });
 }
 
-std::vector<Proposals::Queued> Proposals::take_batch() {
+std::vector<Proposals::Queued> Proposals::take_batch(bool is_leader) {
   std::vector<Queued> batch;
   std::size_t bytes = 0;
   while (!queue_.empty()) {
+    if (is_leader && stamp_) stamp_(queue_.front().proposal);
     bytes += size_of(queue_.front().proposal);
     // What is about members travels alone, so that nothing else is refused with it.
     const bool is_change = queue_.front().proposal.type != EntryType::normal;
@@ -147,7 +148,7 @@ void Proposals::submit(RawNode& node, const std::set<NodeId>& connected) {
   if (is_forwarding && (now_ < refused_until_ || !connected.contains(*leader))) return;
   while (!queue_.empty()) {
     if (is_forwarding && forwarded_bytes_ >= kMaxForwardedBytes) return;
-    std::vector<Queued> batch = take_batch();
+    std::vector<Queued> batch = take_batch(!is_forwarding);
     if (batch.empty()) return;
     SmallVector<Proposal, 1> proposals;
     proposals.reserve(batch.size());

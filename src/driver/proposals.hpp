@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <list>
 #include <map>
@@ -69,6 +70,9 @@ class Proposals {
   /// Larger proposals are answered with command_too_large, and no batch is larger.
   void set_payload_limit(std::size_t bytes) { payload_limit_ = bytes; }
   [[nodiscard]] bool fits(const Bytes& payload) const { return payload.size() <= payload_limit_; }
+
+  /// A leader passes each proposal to `stamp` right before it appends it.
+  void set_stamp(std::function<void(Proposal&)> stamp) { stamp_ = std::move(stamp); }
 
   /// Answers one that is not even taken.
   void refuse(ProposeHandler handler, error_code code);
@@ -149,12 +153,13 @@ class Proposals {
 
   void enqueue(Queued queued);
   void refuse_other_terms(const RawNode& node);
-  std::vector<Queued> take_batch();
+  std::vector<Queued> take_batch(bool is_leader);
   void put_back(std::vector<Queued> batch);
   void place(EntryId first, std::vector<Queued> batch);
   void answer(Waiter& waiter, error_code code, Proposed proposed = {});
 
   Limits limits_;
+  std::function<void(Proposal&)> stamp_;
   std::uint64_t now_ = 0;
   std::uint64_t next_sequence_ = 1;
   std::size_t pending_ = 0;

@@ -36,6 +36,9 @@ void HostedReplica::notify(NodeId member, NoticeKind kind, Index index, Errc err
     notice.wants_welcome =
         founding_.is_unchecked(member) || (peer != nullptr && founding_.awaits_welcome(*peer));
   }
+  if (const driver::Timekeeper* clock = driver_->options().clock;
+      clock != nullptr && kind == NoticeKind::sleep)
+    notice.time = clock->read().time;
   context_.links.notify(peers_.host_of(member), notice);
 }
 
@@ -120,6 +123,10 @@ void HostedReplica::on_notice(NodeId host, StoreId store, const Notice& notice) 
 
 /// A follower that stayed awake without heartbeats would campaign, so it says if it cannot sleep.
 void HostedReplica::on_sleep(const Notice& notice) {
+  // The group may fall asleep before a follower that has caught up has reported its time. (T2)
+  if (driver::Timekeeper* clock = driver_->options().clock;
+      clock != nullptr && driver_->soft_state().leader == notice.from)
+    clock->take({{notice.term, notice.index}, notice.time});
   if (deferred_.empty() && sleep_.accept(notice)) return set_state(State::asleep);
   on_wake(notice);
   notify(notice.from, NoticeKind::wake);

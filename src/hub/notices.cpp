@@ -22,6 +22,7 @@ void set_notice_field(Notice& notice, std::uint32_t field, std::uint64_t number)
   if (field == 11) notice.is_newcomer = number != 0;
   if (field == 12) notice.mark = static_cast<std::uint32_t>(number);
   if (field == 13) notice.marked_index = Index{number};
+  if (field == 14) notice.time = number;
 }
 
 void set_header_field(Notices& notices, std::uint32_t field, std::uint64_t number) {
@@ -81,6 +82,7 @@ Bytes encode(const Notices& notices) {
       writer.varint(11, notice.is_newcomer ? 1 : 0);
       writer.varint(12, notice.mark);
       writer.varint(13, notice.marked_index.value);
+      writer.varint(14, notice.time);
     });
   }
   return Bytes::copy_of(writer.bytes());

@@ -58,6 +58,7 @@ struct Notice {
   /// That is 0 if it knows no mark, and from raftkit 0.6.0.
   std::uint32_t mark = 0;
   Index marked_index = {};
+  std::uint64_t time = 0;  ///< of `sleep`: the leader's cluster time, or 0
 
   friend bool operator==(const Notice&, const Notice&) = default;
 };

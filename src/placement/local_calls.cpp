@@ -175,6 +175,9 @@ void LocalCalls::propose(const Address& to,
   const auto clock = group->state_machine().clock_of_sessions();
   const auto* numbered = std::get_if<SessionCommand>(&request);
   const bool is_plain = clock == nullptr;
+  const bool needs_sessions = numbered == nullptr ? !std::holds_alternative<OpenSession>(request)
+                                                  : numbered->session != kNoSession;
+  if (is_plain && needs_sessions) return done({Errc::invalid_argument});
   if (is_plain && numbered == nullptr)
     return done({{},
                  sessions::encode_answer({SessionStatus::opened, Index{kNoSession.value}, {}}),
@@ -251,7 +254,7 @@ void LocalCalls::query(const Address& to, const Bytes& query, Done done) {
                                   true};
       };
   const auto read = std::make_shared<runtime::StateRead>(
-      look, [answer](error_code failed) { (*answer)(failed); });
+      look, [answer](error_code failed) { (*answer)(failed); }, runtime::StateRead::Kind::query);
   call->read = read;
   call->is_query = true;
   group->read_state(read, call);

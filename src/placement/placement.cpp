@@ -91,6 +91,7 @@ void Placement::start() {
   using Reply = runtime::HostRequests::Reply;
   if (site_.is_finished()) return;
   local_.serve();
+  watches_.serve();
   streams_.serve();
   site_.requests().serve(
       Topic::poll, [this](NodeId, const Bytes& request, Reply reply) { reply(on_poll(request)); });
@@ -171,6 +172,7 @@ void Placement::tick() {
   site_.tick();
   local_.tick();
   router_.tick();
+  watches_.tick();
   streams_.tick();
   const auto group = site_.is_stopping() ? nullptr : site_.running(kHostListGroup);
   if (group == nullptr || !group->replica().driver().leads()) {
@@ -255,6 +257,24 @@ void Placement::query(GroupId group, Bytes query, Router::QueryLimits limits, Ro
       [this, group, query = std::move(query), limits, done = std::move(done)]() mutable {
         router_.query(group, query, limits, std::move(done));
       });
+}
+
+void Placement::forward(GroupId group,
+                        SessionRequest request,
+                        std::chrono::milliseconds retry_for,
+                        runtime::SessionRoute::Done done) {
+  site_.in_strand(
+      [this, group, request = std::move(request), retry_for, done = std::move(done)]() mutable {
+        router_.forward(group, std::move(request), retry_for, std::move(done));
+      });
+}
+
+void Placement::watch(
+    GroupId group, Bytes question, Bytes known, Router::QueryLimits limits, Router::Answer done) {
+  ParkRequest request{0, group, std::move(question), std::move(known)};
+  site_.in_strand([this, request = std::move(request), limits, done = std::move(done)]() mutable {
+    watches_.add(std::move(request), limits, std::move(done));
+  });
 }
 
 void Placement::change(const ListChange& change, detail::Completion<Result<void>> done) {
@@ -398,6 +418,7 @@ bool Placement::stop() {
   if (site_.begin_stop())
     stop_deadline_ = site_.now() + timeouts_for_answers * site_.timeout_ticks();
   coordinator_.reset();
+  watches_.close();
   streams_.tick();
   if (router_.has_calls() && site_.now() < stop_deadline_) return false;
   router_.close();
@@ -406,6 +427,7 @@ bool Placement::stop() {
 
 void Placement::close() {
   streams_.close();
+  watches_.close();
   if (site_.begin_stop()) router_.close();
 }
 

@@ -9,6 +9,7 @@
 #include "placement/router.hpp"
 #include "placement/state_streams.hpp"
 #include "placement/sweeper.hpp"
+#include "placement/watches.hpp"
 
 namespace raftkit::placement {
 
@@ -34,7 +35,13 @@ class Placement final : public runtime::HostLayer {
                Bytes command,
                const SessionClientOptions& options,
                runtime::SessionRoute::Done done);
+  void forward(GroupId group,
+               SessionRequest request,
+               std::chrono::milliseconds retry_for,
+               runtime::SessionRoute::Done done);
   void query(GroupId group, Bytes query, Router::QueryLimits limits, Router::Answer done);
+  void watch(
+      GroupId group, Bytes question, Bytes known, Router::QueryLimits limits, Router::Answer done);
   /// Commits the change, and completes when this host knows the new list.
   void change(const ListChange& change, detail::Completion<Result<void>> done);
   /// Asks `host` for a piece, or any replica if that is 0. `done` gets the host that was asked.
@@ -82,6 +89,7 @@ class Placement final : public runtime::HostLayer {
   Agent agent_{site_, disk_};
   LocalCalls local_{site_};
   Router router_{site_, local_};
+  Watches watches_{site_, local_, router_};
   StateStreams streams_{site_, local_};
   Sweeper sweeper_{site_, disk_};
   std::shared_ptr<Coordinator> coordinator_;

@@ -15,8 +15,10 @@ using runtime::SessionRoute;
 /// An attempt may outlast the host, so it holds the router only through the host.
 class Router::Route final : public SessionRoute {
  public:
-  Route(Router& router, GroupId group)
-      : router_(std::shared_ptr<Router>(router.site_.keep_alive(), &router)), group_(group) {}
+  Route(Router& router, GroupId group, Owner owner)
+      : router_(std::shared_ptr<Router>(router.site_.keep_alive(), &router)),
+        group_(group),
+        owner_(owner) {}
 
   [[nodiscard]] Result<std::uint32_t> version_of(const SessionRequest& /*request*/) const override {
     return 0U;  // The replica's host asks for it.
@@ -24,7 +26,7 @@ class Router::Route final : public SessionRoute {
   void propose(const SessionRequest& request, const Terms& terms, Done done) override {
     const auto router = router_.lock();
     if (router == nullptr || router->is_closed_) return done(Errc::stopped, {});
-    router->send(group_, request, terms, std::move(done));
+    router->send(group_, owner_, request, terms, std::move(done));
   }
   [[nodiscard]] std::chrono::steady_clock::time_point now() const override {
     const auto router = router_.lock();
@@ -43,6 +45,7 @@ class Router::Route final : public SessionRoute {
  private:
   std::weak_ptr<Router> router_;
   GroupId group_;
+  Owner owner_;
 };
 
 /// The memory of the calls, which is shared out as that of the host's replicas is. So a group
@@ -197,11 +200,32 @@ void Router::propose(GroupId group,
   auto& session = ways_[group].session;
   if (session == nullptr) {
     runtime::SessionLink link{
-        site_.executor(), site_.strand(), std::make_shared<Route>(*this, group)};
+        site_.executor(), site_.strand(), std::make_shared<Route>(*this, group, Owner::router)};
     session = std::make_shared<runtime::SessionCommands>(
         std::make_shared<runtime::SessionLink>(link), options, SessionId{0}, room_);
   }
   session->propose(*std::move(admitted), std::move(done));
+}
+
+void Router::forward(GroupId group,
+                     SessionRequest request,
+                     std::chrono::milliseconds retry_for,
+                     SessionRoute::Done done) {
+  const auto encoded = encode_session_request(request, 0);
+  auto admitted = encoded ? admit(group, *encoded) : encoded;
+  if (!admitted) return done(admitted.error().code(), {});
+  const auto link = std::make_shared<runtime::SessionLink>(runtime::SessionLink{
+      site_.executor(), site_.strand(), std::make_shared<Route>(*this, group, Owner::client)});
+  runtime::SessionAttempts attempts{[request = std::move(request)] { return request; },
+                                    link->route->now() + retry_for,
+                                    0,
+                                    done.call()};
+  auto answered = [counted = *std::move(admitted), done = std::move(done)](
+                      error_code failed, const SessionAnswer& answer) mutable {
+    if (answer.index.value == kNoSession.value) return done(Errc::invalid_argument, {});
+    done(failed, {answer.index, answer.response});
+  };
+  runtime::attempt(link, std::move(attempts), std::move(answered));
 }
 
 void Router::note_session(GroupId group, const Outcome& opened) {
@@ -219,6 +243,7 @@ std::optional<std::uint64_t> Router::era_of(GroupId group, const SessionCommand*
 }
 
 void Router::send(GroupId group,
+                  Owner owner,
                   const SessionRequest& request,
                   const SessionRoute::Terms& terms,
                   SessionRoute::Done done) {
@@ -230,10 +255,11 @@ void Router::send(GroupId group,
   if (host == NodeId{0}) return done(Errc::no_leader, {});
   const auto* numbered = std::get_if<SessionCommand>(&request);
   // The changes of the list may be applied twice.
-  const bool may_repeat =
-      numbered == nullptr || numbered->session != kNoSession || group == kHostListGroup;
-  const bool opens = std::holds_alternative<OpenSession>(request);
-  const auto era = era_of(group, numbered);
+  const bool may_repeat = group == kHostListGroup ||
+                          (numbered == nullptr ? !std::holds_alternative<PlainCommand>(request)
+                                               : numbered->session != kNoSession);
+  const bool opens = owner == Owner::router && std::holds_alternative<OpenSession>(request);
+  const auto era = owner == Owner::router ? era_of(group, numbered) : std::nullopt;
   auto answered = [this, group, host = host, may_repeat, opens, done = std::move(done)](
                       const Outcome& outcome) mutable {
     learn(group, host, outcome);

@@ -32,6 +32,11 @@ class Router {
                const Bytes& command,
                const SessionClientOptions& options,
                runtime::SessionRoute::Done done);
+  /// Takes a request of a session that a client in another process keeps.
+  void forward(GroupId group,
+               SessionRequest request,
+               std::chrono::milliseconds retry_for,
+               runtime::SessionRoute::Done done);
   void query(GroupId group, const Bytes& query, const QueryLimits& limits, Answer done);
   /// Returns the host that should get the next call.
   [[nodiscard]] Choice pick(GroupId group);
@@ -40,6 +45,8 @@ class Router {
   /// Asks the group's replica here, or else those elsewhere, which host leads. It gives 0 for none.
   void find_leader(GroupId group, base::UniqueFunction<void(NodeId)> done);
 
+  /// Calls `then` after so many whole ticks, or at once after close().
+  void after(std::uint64_t ticks, base::UniqueFunction<void()> then);
   void tick();
   [[nodiscard]] bool has_calls() const;
   /// Ends the calls that wait for their next attempt, and all later attempts.
@@ -61,7 +68,10 @@ class Router {
   [[nodiscard]] bool is_unknown(GroupId group) const;
   void note_session(GroupId group, const Outcome& opened);
   [[nodiscard]] std::optional<std::uint64_t> era_of(GroupId group, const SessionCommand* command);
+  /// Only the router's own sessions end with their group's history.
+  enum class Owner : std::uint8_t { router, client };
   void send(GroupId group,
+            Owner owner,
             const SessionRequest& request,
             const runtime::SessionRoute::Terms& terms,
             runtime::SessionRoute::Done done);
@@ -78,7 +88,6 @@ class Router {
                       std::vector<NodeId> hosts,
                       base::UniqueFunction<void(NodeId)> done);
   [[nodiscard]] std::vector<NodeId> reachable_voters(GroupId group) const;
-  void after(std::uint64_t ticks, base::UniqueFunction<void()> then);
 
   Site& site_;
   LocalCalls& local_;

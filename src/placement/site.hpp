@@ -145,6 +145,7 @@ class Site {
   void hide(const std::set<GroupId>& groups) { manager_.hide(groups); }
   /// The host keeps the replica's state machine for as long as the result exists.
   [[nodiscard]] std::shared_ptr<Node> borrow(GroupId group) const { return manager_.find(group); }
+  [[nodiscard]] runtime::WatchBudget& watch_budget() { return engine_.watch_budget(); }
   [[nodiscard]] const hub::Catalog& catalog() const { return engine_.hub().catalog(); }
   [[nodiscard]] bool is_stored(GroupId group) const { return manager_.is_stored(group); }
   [[nodiscard]] std::size_t failed_replicas() const { return manager_.status().failed.size(); }

@@ -1,12 +1,14 @@
 # This target also has the placement and the diagnosis of a cluster, which both the assembly and the simulator run.
-set(placement agent coordinator disk_watch host_list local_calls placement plan plan_moves room router site spread state_streams survey sweeper)
+set(placement agent coordinator disk_watch host_list local_calls placement plan plan_moves room router site spread state_streams survey sweeper
+              watches)
 list(TRANSFORM placement REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/placement/\\0.cpp")
 set(control cluster_view problem_kinds problems report stakes)
 list(TRANSFORM control REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/control/\\0.cpp")
 set(own   answers.cpp apply_pool.cpp apply_worker.cpp boot_clock_posix.cpp disk_worker.cpp engine.cpp engine_log.cpp
-          engine_peers.cpp engine_ports.cpp group.cpp group_calls.cpp group_log.cpp group_ports.cpp group_requests.cpp
-          group_status.cpp guarded_metrics.cpp host.cpp host_drain.cpp host_groups.cpp host_options.cpp host_requests.cpp interruption.cpp node.cpp
-          node_options.cpp replica_owner.cpp requests.cpp scrubber.cpp session_attempts.cpp session_client.cpp
+          engine_peers.cpp engine_ports.cpp group.cpp group_calls.cpp group_clock.cpp group_log.cpp group_ports.cpp group_requests.cpp
+          group_status.cpp group_timer.cpp group_watches.cpp
+          guarded_metrics.cpp host.cpp host_drain.cpp host_groups.cpp host_options.cpp host_requests.cpp interruption.cpp node.cpp
+          node_options.cpp query_threads.cpp replica_owner.cpp requests.cpp scrubber.cpp session_attempts.cpp session_client.cpp
           session_commands.cpp snapshot_gate.cpp
           snapshot_room.cpp snapshot_transfers.cpp state_checks.cpp strand.cpp)
 raftkit_layer(runtime SOURCES ${own} ${placement} ${control} PUBLIC raftkit::hub raftkit::sessions Threads::Threads)

@@ -36,7 +36,8 @@ Engine::Engine(boost::asio::any_io_executor executor, EngineOptions options, Eng
       hub_(options_.hub, stored_in(shared_log_), *this, *metrics_),
       disk_(*log_, *metrics_, disk_reports(), {options_.worker_spin, shared_log_, parts.system}),
       apply_pool_(options_.apply_threads, options_.worker_spin, parts.system),
-      background_("raftkit-fetch", parts.system) {}
+      background_("raftkit-fetch", parts.system),
+      query_threads_(parts.system) {}
 
 // --- life
 
@@ -102,6 +103,7 @@ void Engine::close() {
   for (const auto& group : all)
     group->leave_state_machine();
   apply_pool_.stop();
+  query_threads_.stop();
   background_.stop();
   log_.reset();
   for (const auto& group : all)
@@ -171,6 +173,10 @@ void Engine::on_tick() {
     const auto group = find(id);
     return group == nullptr || !group->tick_requests();
   });
+  while (!timers_.empty() && timers_.begin()->first <= this->now()) {
+    const auto group = find(timers_.extract(timers_.begin()).value().second);
+    if (group != nullptr) group->timer().review();
+  }
   has_ticked_ = true;
   schedule_turn();
 }

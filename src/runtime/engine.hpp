@@ -25,8 +25,10 @@
 #include "runtime/asio.hpp"
 #include "runtime/disk_worker.hpp"
 #include "runtime/event_loop.hpp"
+#include "runtime/group_watches.hpp"
 #include "runtime/host_requests.hpp"
 #include "runtime/inbox.hpp"
+#include "runtime/query_threads.hpp"
 #include "runtime/scrubber.hpp"
 #include "runtime/tracer.hpp"
 
@@ -115,6 +117,12 @@ class Engine final : private hub::HostPorts,
   [[nodiscard]] std::vector<std::shared_ptr<Group>> groups() const;
   /// Gives the group's unreplicated requests ticks until none is pending.
   void watch_requests(GroupId group) { asking_.insert(group); }
+  /// Reviews the group's timer at the first tick from `time` on, instead of at `before`. Both are
+  /// times of now(). That does not wake the group.
+  void plan_timer(GroupId group, std::uint64_t before, std::uint64_t time) {
+    timers_.erase({before, group});
+    timers_.emplace(time, group);
+  }
   [[nodiscard]] std::size_t max_message_bytes() const { return transport_->max_message_bytes(); }
   [[nodiscard]] bool can_use(const std::vector<std::string>& peer_urls) const;
   /// `source` is for the slot that hub::Hub::begin_transfer() has confirmed.
@@ -158,6 +166,8 @@ class Engine final : private hub::HostPorts,
   [[nodiscard]] LogSink& log_sink() const { return *log_sink_; }
   [[nodiscard]] MetricsSink& metrics() const { return *metrics_; }
   [[nodiscard]] ApplyPool& apply_pool() { return apply_pool_; }
+  [[nodiscard]] QueryThreads& query_threads() { return query_threads_; }
+  [[nodiscard]] WatchBudget& watch_budget() { return watch_budget_; }
   /// Any group may write over it, which spares it an allocation in each turn.
   [[nodiscard]] RaftStatus& scratch_status() { return scratch_status_; }
   /// Returns true once for each `kind`, for a warning that holds for all groups alike.
@@ -255,6 +265,7 @@ class Engine final : private hub::HostPorts,
   DiskWorker disk_;
   ApplyPool apply_pool_;
   base::FunctionWorker background_;
+  QueryThreads query_threads_;
 
   SlownessLog slow_loop_{log_sink_, options_.heartbeat_interval};
   EventLoop::Timer tick_timer_{loop_};
@@ -272,6 +283,8 @@ class Engine final : private hub::HostPorts,
   std::set<driver::HealthReport::Kind> logged_once_;
   RaftStatus scratch_status_;
   std::set<GroupId> asking_;
+  std::set<std::pair<std::uint64_t, GroupId>> timers_;
+  WatchBudget watch_budget_;
   /// Each snapshot that is being received holds a copy, so its use count limits them.
   std::shared_ptr<char> receiving_slots_ = std::make_shared<char>();
   /// Guards groups_, which the transport's threads read, and the copying of receiving_slots_.

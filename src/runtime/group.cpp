@@ -47,6 +47,8 @@ Result<void> GroupParts::ask_state_machine() {
     kind = state_machine.kind();
     versions = state_machine.command_versions();
     digest_version = state_machine.digest_version();
+    clock = state_machine.clock_of_sessions();
+    has_parallel_queries = state_machine.answers_queries_in_parallel();
     return {};
   });
 }
@@ -96,6 +98,7 @@ Result<std::shared_ptr<Group>> Group::create(const std::shared_ptr<Engine>& engi
   auto applied = recovered.lost ? std::make_unique<Result<Index>>(parts.applied.value()) : nullptr;
   auto group = std::make_shared<Group>(engine, id, options, std::move(parts));
   group->applied_at_start_ = std::move(applied);
+  given.clock = group->clock_.get();
   if (group->tracer_ != nullptr) group->tracer_->on_recovered(*group, recovered);
   auto replica = engine->hub().add(id, given, recovered, *group);
   if (!replica) return std::move(replica).error();
@@ -119,6 +122,8 @@ Group::Group(std::shared_ptr<Engine> engine, GroupId id, NodeOptions& options, G
       transfers_(*this,
                  parts.kind == StateMachineKind::on_disk &&
                      (!parts.may_unpack || !takes_files_over(parts.state_machine))),
+      clock_(parts.clock ? std::make_unique<GroupClock>(parts.clock) : nullptr),
+      gate_(parts.has_parallel_queries ? std::make_shared<QueryThreads::Gate>() : nullptr),
       requests_(*this, take_request_options(options)),
       first_wait_(options.shorten_first_wait && !options.lease_reads ? std::make_unique<FirstWait>()
                                                                      : nullptr),
@@ -172,6 +177,7 @@ void Group::stop(detail::Completion<error_code> done) {
     replica_->after_requests([this] {
       if (phase_ != Phase::running) return;
       phase_ = Phase::stopping;
+      watches_.end_all(Errc::stopped);
       replica_->begin_stop([this] { in_strand([this] { drain_then_end(); }); });
     });
   });
@@ -211,6 +217,7 @@ void Group::end_stop() {
   if (std::exchange(phase_, Phase::stopped) == Phase::stopped) return;
   replica_->end_stop();
   requests_.stop();
+  watches_.end_all(Errc::stopped);
   status_.set_has_news(true);
   status_.publish();
   const auto leave_hub = [this] {
@@ -236,8 +243,15 @@ void Group::drain_workers() {
     if (engine_->is_hosted()) return in_strand(leave_host);
     engine_->finish({shared_from_this(), [this] { finish_stop(); }});
   };
-  apply_.when_drained(
-      [this, finish] { engine_->in_background([this, finish] { transfers_.close(finish); }); });
+  const auto drain_commands = [this, finish] {
+    apply_.when_drained(
+        [this, finish] { engine_->in_background([this, finish] { transfers_.close(finish); }); });
+  };
+  const auto drain_queries = [this, drain_commands] {
+    gate_->close();
+    in_strand(drain_commands);
+  };
+  if (gate_ == nullptr || !engine_->query_threads().run(drain_queries)) drain_commands();
 }
 
 void Group::finish_stop() {
@@ -263,6 +277,7 @@ void Group::end_abruptly() {
   phase_ = Phase::stopped;
   replica_->end_stop();
   requests_.stop();
+  watches_.end_all(Errc::stopped);
   status_.set_has_news(false);  // The observers may be gone with the executor.
   status_.publish();
   is_closed_ = true;  // An async_stop() that is still queued is answered by this.
@@ -271,6 +286,7 @@ void Group::end_abruptly() {
 }
 
 void Group::leave_state_machine() {
+  if (gate_ != nullptr) gate_->close();
   apply_.stop();
   const auto closed = std::make_shared<std::promise<void>>();
   transfers_.close([closed] { closed->set_value(); });

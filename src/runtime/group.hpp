@@ -16,9 +16,12 @@
 #include "runtime/backup_tasks.hpp"
 #include "runtime/engine.hpp"
 #include "runtime/first_wait.hpp"
+#include "runtime/group_clock.hpp"
 #include "runtime/group_log.hpp"
 #include "runtime/group_requests.hpp"
 #include "runtime/group_status.hpp"
+#include "runtime/group_timer.hpp"
+#include "runtime/group_watches.hpp"
 #include "runtime/snapshot_transfers.hpp"
 #include "runtime/state_checks.hpp"
 #include "runtime/state_read.hpp"
@@ -36,8 +39,10 @@ struct GroupParts {
   std::uint32_t digest_version = 0;
   std::optional<Result<Index>> applied = {};       ///< see applied_index()
   std::optional<std::uint32_t> cluster_hold = {};  ///< as in driver::DriverOptions
+  std::shared_ptr<ClusterClock> clock = {};
+  bool has_parallel_queries = false;
 
-  /// Sets `kind` and the versions. Errors: state_machine_failed.
+  /// Sets `kind`, the versions and the last two. Errors: state_machine_failed.
   [[nodiscard]] Result<void> ask_state_machine();
   /// Asks the state machine at the first call, which may block.
   const Result<Index>& applied_index();
@@ -109,6 +114,10 @@ class Group final : private hub::ReplicaPorts,
   [[nodiscard]] Result<std::uint32_t> version_of(const Bytes& command) const;
   void read_state(const std::shared_ptr<StateRead>& read, detail::CallPtr call = {});
   void read_local(const std::shared_ptr<StateRead>& read);
+  /// Calls StateMachine::answer_query() in a linearizable read. `done` runs on any thread.
+  void query(const Bytes& question,
+             const detail::CallPtr& call,
+             const std::function<void(Result<Bytes>)>& done);
   void capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);
   void change_membership(const MembershipChange& change,
                          detail::Completion<error_code, MembershipPtr> done);
@@ -140,6 +149,7 @@ class Group final : private hub::ReplicaPorts,
   [[nodiscard]] GroupStatus& status() { return status_; }
   [[nodiscard]] SnapshotTransfers& transfers() { return transfers_; }
   [[nodiscard]] BackupTasks& backups() { return backups_; }
+  [[nodiscard]] GroupWatches& watches() { return watches_; }
 
   // --- Only the strand makes these.
 
@@ -159,6 +169,9 @@ class Group final : private hub::ReplicaPorts,
   [[nodiscard]] driver::Driver& driver() { return replica_->input(); }
   [[nodiscard]] GroupRequests& requests() { return requests_; }
   [[nodiscard]] StateChecks& checks() { return checks_; }
+  [[nodiscard]] GroupTimer& timer() { return timer_; }
+  /// Returns null unless the state machine has sessions with a clock.
+  [[nodiscard]] const GroupClock* clock() const { return clock_.get(); }
 
  private:
   // group_ports.cpp: hub::ReplicaPorts
@@ -193,6 +206,7 @@ class Group final : private hub::ReplicaPorts,
   }
 
   void queue_read(const std::shared_ptr<StateRead>& read);
+  void read_in_parallel(const std::shared_ptr<StateRead>& read);
   /// Runs on the apply worker.
   Result<std::unique_ptr<SnapshotSource>> capture_now(const SnapshotMeta& meta);
   [[nodiscard]] Result<void> check_new_host(NodeId host) const;
@@ -215,13 +229,17 @@ class Group final : private hub::ReplicaPorts,
   StateMachine& state_machine_;
   std::shared_ptr<SnapshotStore> snapshots_;
   SnapshotTransfers transfers_;
-  std::unique_ptr<hub::Replica> replica_;  // set once, by create()
+  const std::unique_ptr<GroupClock> clock_;
+  const std::shared_ptr<QueryThreads::Gate> gate_;  // null unless queries run in parallel
+  std::unique_ptr<hub::Replica> replica_;           // set once, by create()
   GroupRequests requests_;
   std::unique_ptr<FirstWait> first_wait_;            // null unless it is shortened
   std::unique_ptr<Result<Index>> applied_at_start_;  // only for restart()
   WaitingReads waiting_reads_;
   BackupTasks backups_;
   StateChecks checks_{*this};
+  GroupTimer timer_{*this};
+  GroupWatches watches_{*this};
   std::size_t pending_captures_ = 0;  // calls of async_capture() that the apply worker has not run
   std::uint32_t ticks_until_resume_ = 0;  // of a state machine that lacks disk space
   std::uint32_t paused_timeouts_ = 0;

@@ -85,7 +85,8 @@ bool Group::tick_requests() {
   waiting_reads_.tick();
   if (ticks_until_resume_ > 0 && --ticks_until_resume_ == 0 && phase_ == Phase::running)
     apply_.resume();
-  return requests_.tick() || waiting_reads_.count() > 0 || ticks_until_resume_ > 0;
+  const bool has_watches = watches_.tick();
+  return requests_.tick() || has_watches || waiting_reads_.count() > 0 || ticks_until_resume_ > 0;
 }
 
 // --- the state
@@ -113,11 +114,41 @@ void Group::read_local(const std::shared_ptr<StateRead>& read) {
   });
 }
 
+void Group::query(const Bytes& question,
+                  const detail::CallPtr& call,
+                  const std::function<void(Result<Bytes>)>& done) {
+  const auto seen = std::make_shared<std::optional<Result<Bytes>>>();
+  const auto look = [this, question, call, seen](const ReadPosition&) {
+    if (call != nullptr && !call->begin()) return;
+    const Result<Bytes>& answer = seen->emplace(base::no_throw(
+        Errc::state_machine_failed, [&] { return state_machine_.answer_query(question); }));
+    if (!answer && answer.error() == Errc::damaged) report_damage(answer.error());
+  };
+  const auto end = [seen, done](error_code failed) {
+    done(failed ? Error(failed) : std::move(*seen).value_or(Errc::timed_out));
+  };
+  read_state(std::make_shared<StateRead>(look, end, StateRead::Kind::query), call);
+}
+
+void Group::read_in_parallel(const std::shared_ptr<StateRead>& read) {
+  const auto job = [this, read, position = ReadPosition{replica_->driver().applied_index(), {}}] {
+    const auto pin =
+        base::no_throw(Errc::state_machine_failed, [this]() -> Result<std::shared_ptr<const void>> {
+          return state_machine_.pin_state_for_thread();
+        });
+    const auto looked = read->carry_out(pin ? Result<void>() : pin.error(), position);
+    if (!looked && looked.error() == Errc::damaged) report_damage(looked.error());
+  };
+  if (!engine_->query_threads().run([gate = gate_, job] { gate->pass(job); }))
+    read->end(Errc::overloaded);
+}
+
 void Group::queue_read(const std::shared_ptr<StateRead>& read) {
   const driver::Driver& own = replica_->driver();
   if (waiting_reads_.count() >= own.options().max_pending_reads) return read->end(Errc::overloaded);
   waiting_reads_.add(read, own.options().request_timeout_ticks);
   engine_->watch_requests(id_);
+  if (gate_ != nullptr && read->kind() == StateRead::Kind::query) return read_in_parallel(read);
   ReadPosition position{own.dispatched().last.index, {}};
   // A follower that waits for its turn to wake may have lost its leader.
   if (own.soft_state().leader && replica_->state() != hub::Replica::State::waiting)

@@ -43,14 +43,21 @@ void Group::drop_snapshot(EntryId last) {
 // --- the state machine
 
 void Group::apply(driver::ApplyBatch batch) {
+  timer_.on_dispatch(replica_->driver().leads());
   applies_on_strand_ ? apply_.apply_here(std::move(batch)) : apply_.apply(std::move(batch));
 }
 
 void Group::on_applied(driver::ApplyBatch batch, Result<void> outcome) {
   if (tracer_ != nullptr)
     outcome ? tracer_->on_applied(batch) : tracer_->on_skipped(batch.last.index);
-  in_strand([this, batch = std::move(batch), outcome = std::move(outcome)]() mutable {
+  auto next = outcome ? timer_.ask(batch.last.term) : std::optional<GroupTimer::Next>();
+  in_strand([this,
+             batch = std::move(batch),
+             outcome = std::move(outcome),
+             next = std::move(next)]() mutable {
+    timer_.set(std::move(next));
     driver().applied(std::move(batch), outcome);
+    watches_.on_applied();
   });
 }
 
@@ -86,6 +93,7 @@ void Group::on_restored(SnapshotMeta snapshot, Result<void> outcome) {
     outcome ? tracer_->on_restored(snapshot) : tracer_->on_skipped(snapshot.last.index);
   in_strand([this, snapshot = std::move(snapshot), outcome = std::move(outcome)] {
     driver().restored(snapshot, outcome);
+    watches_.on_applied();
   });
 }
 
@@ -126,7 +134,10 @@ void Group::rebuild_state(const SnapshotMeta& snapshot, EntryId last) {
     };
     if (outcome) outcome = driver::replay(engine_->log(), id_, snapshot, last.index, apply);
     if (tracer_ != nullptr && outcome) tracer_->on_rebuilt(last.index);
-    in_strand([this, snapshot, outcome] { driver().repairs().rebuilt(snapshot, outcome); });
+    in_strand([this, snapshot, outcome] {
+      driver().repairs().rebuilt(snapshot, outcome);
+      watches_.on_applied();
+    });
     return outcome;
   };
   apply_.restore(snapshot, catch_up);
@@ -166,6 +177,7 @@ void Group::flushed() {
   if (tracer_ != nullptr) tracer_->on_flushed();
   if (!replica_->driver().may_delay_apply()) engine_->hurry_apply();
   status_.publish();
+  timer_.review();
 }
 
 }  // namespace raftkit::runtime

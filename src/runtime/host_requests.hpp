@@ -25,6 +25,7 @@ enum class Topic : std::uint8_t {
   report = 6,
   operation = 7,
   leader = 8,
+  watch = 9,
 };
 
 /// They travel as requests of kHostListGroup, which a host of 0.5.0 answers with peer_unreachable.

@@ -19,9 +19,9 @@ WaitingRoom::WaitingRoom(const SessionClientOptions& options)
     : limit_bytes_(options.max_waiting_bytes.value_or(
           options.session.max_unanswered == 1024 ? std::size_t{64} << 20 : 0)) {}
 
-std::shared_ptr<void> WaitingRoom::take_place(const Bytes& command) {
+std::shared_ptr<void> WaitingRoom::take_place(std::size_t payload_bytes) {
   constexpr std::size_t bytes_per_call = 512;
-  const std::size_t bytes = command.size() + bytes_per_call;
+  const std::size_t bytes = payload_bytes + bytes_per_call;
   if (used_bytes_ >= limit_bytes_) return nullptr;
   used_bytes_ += bytes;
   return {this, [self = shared_from_this(), bytes](void*) { self->used_bytes_ -= bytes; }};
@@ -54,7 +54,7 @@ void SessionCommands::propose(Bytes command, SessionRoute::Done done) {
 
 void SessionCommands::admit(Request request) {
   if (!is_over_ && is_full()) {
-    if (room_ != nullptr) request.place = room_->take_place(request.command);
+    if (room_ != nullptr) request.place = room_->take_place(request.command.size());
     if (request.place == nullptr) return request.done(Errc::overloaded, {});
   }
   waiting_.push_back(std::move(request));

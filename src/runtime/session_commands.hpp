@@ -21,7 +21,7 @@ class WaitingRoom : public std::enable_shared_from_this<WaitingRoom> {
   explicit WaitingRoom(const SessionClientOptions& options);
 
   /// Returns a place that is taken until it is destroyed, or null if the room is full.
-  [[nodiscard]] std::shared_ptr<void> take_place(const Bytes& command);
+  [[nodiscard]] std::shared_ptr<void> take_place(std::size_t payload_bytes);
 
  private:
   const std::size_t limit_bytes_;

@@ -20,8 +20,13 @@ namespace raftkit::runtime {
 /// Thread-safe: the first call of carry_out() or end() decides.
 class StateRead {
  public:
-  StateRead(std::function<void(const ReadPosition&)> read, std::function<void(error_code)> done)
-      : read_(std::move(read)), done_(std::move(done)) {}
+  /// A query calls only StateMachine::answer_query(), which may allow other threads.
+  enum class Kind : std::uint8_t { any, query };
+
+  StateRead(std::function<void(const ReadPosition&)> read,
+            std::function<void(error_code)> done,
+            Kind kind = Kind::any)
+      : read_(std::move(read)), done_(std::move(done)), kind_(kind) {}
   StateRead(const StateRead&) = delete;
   StateRead& operator=(const StateRead&) = delete;
   StateRead(StateRead&&) = delete;
@@ -42,6 +47,7 @@ class StateRead {
     return looked;
   }
 
+  [[nodiscard]] Kind kind() const { return kind_; }
   /// Returns whether the state machine's thread has come to this job.
   [[nodiscard]] bool is_reached() const { return is_reached_; }
   void end(error_code failed) {
@@ -51,6 +57,7 @@ class StateRead {
  private:
   std::function<void(const ReadPosition&)> read_;
   std::function<void(error_code)> done_;
+  Kind kind_;
   std::atomic<bool> is_taken_ = false;
   std::atomic<bool> is_reached_ = false;
 };

@@ -83,6 +83,7 @@ void Replica::start_propose(Answer<ProposeResult> answer,
 void Replica::start_forward(Answer<ProposeResult> answer,
                             const CallLimits& limits,
                             SessionRequest request) const {
+  if (assembly::maybe_route(*service_, group_, answer, limits, request)) return;
   on_node(*service_, group_, std::move(answer), limits, [&](const auto& node, auto token) {
     Session::async_forward(
         *node, node->state_machine().clock_of_sessions(), std::move(request), std::move(token));

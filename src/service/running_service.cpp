@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <istream>
+#include <system_error>
 #include <thread>
 
 #include <boost/asio/post.hpp>
@@ -54,7 +55,10 @@ RunningService::RunningService(ServiceOptions options)
       room_(std::make_shared<runtime::WaitingRoom>(options_.sessions)),
       callbacks_(std::make_unique<Thread>("raft-callbacks")),
       answers_(std::make_unique<Thread>("raft-answers")),
-      network_(std::make_unique<Thread>("raft-network")) {}
+      network_(std::make_unique<Thread>("raft-network")),
+      leader_work_([this](GroupId group, Term term, const std::stop_token& stop) {
+        lead(group, term, stop);
+      }) {}
 
 RunningService::~RunningService() = default;
 
@@ -71,6 +75,10 @@ Result<void> RunningService::start(LaunchOptions options) {
         if (options_.on_status) options_.on_status(status);
         if (status.failure) report_failure(*status.failure);
       });
+  if (options_.while_leading) {
+    leadership_ = member_->node().subscribe(
+        network_->executor(), [this](const NodeStatus& status) { follow_leadership(status); });
+  }
   return {};
 }
 
@@ -93,6 +101,11 @@ Result<void> RunningService::start(HostLaunchOptions options) {
     subscription_ = host_->host().subscribe(
         callbacks_->executor(),
         [this](GroupId, const NodeStatus& status) { options_.on_status(status); });
+  }
+  if (options_.while_leading) {
+    leadership_ = host_->host().subscribe(
+        network_->executor(),
+        [this](GroupId, const NodeStatus& status) { follow_leadership(status); });
   }
   if (options_.on_failure) watch_host();
   return {};
@@ -117,6 +130,29 @@ void RunningService::watch_host() {
     const auto failure = host_->host().status().failure;
     failure ? report_failure(*failure) : watch_host();
   });
+}
+
+void RunningService::follow_leadership(const NodeStatus& status) {
+  if (status.group == kHostListGroup && cluster() != nullptr) return;
+  try {
+    leader_work_.on_status(status);
+  } catch (const std::system_error& failure) {
+    const Error error(Errc::overloaded,
+                      std::string("cannot start a thread for while_leading: ") + failure.what());
+    call_back([this, error] { report_failure(error); });
+  }
+}
+
+/// A leader answers a linearizable read only when it has applied an entry of its own term.
+void RunningService::lead(GroupId group, Term term, const std::stop_token& stop) {
+  constexpr std::chrono::milliseconds pause{100};
+  const Replica replica(shared_from_this(), group);
+  while (!replica.read_index({.stop = stop})) {
+    if (!detail::sleep_unless(stop, pause)) return;
+  }
+  const auto status = replica.status();
+  if (status && status->role == Role::leader && status->term == term && !stop.stop_requested())
+    options_.while_leading(replica, term, stop);
 }
 
 int RunningService::run_until_signal() {
@@ -147,6 +183,7 @@ int RunningService::run_with_input(const std::function<void(std::istream&)>& rea
 }
 
 void RunningService::stop() {
+  leader_work_.request_stop();
   std::unique_lock lock(mutex_);
   is_stopping_ = true;
   lock.unlock();
@@ -160,6 +197,7 @@ void RunningService::stop() {
       call_back([this, why = *failure] { report_failure(why); });
   }
 
+  leader_work_.join();
   lock.lock();
   is_unused_.wait(lock, [this] { return uses_ == 0; });
   sessions_.clear();
@@ -169,6 +207,7 @@ void RunningService::stop() {
   callbacks_->finish();
   network_->finish();
   subscription_ = {};
+  leadership_ = {};
   member_.reset();
   host_.reset();
   network_.reset();

@@ -17,12 +17,13 @@
 #include "raftkit/session_client.hpp"
 
 #include "base/unique_function.hpp"
+#include "service/leader_work.hpp"
 
 namespace raftkit::assembly {
 
 /// It outlives its Service while a Replica exists, but holds no thread or file after stop().
 /// Thread-safe.
-class RunningService {
+class RunningService : public std::enable_shared_from_this<RunningService> {
  public:
   /// Throws if the system has no thread or descriptor left.
   explicit RunningService(ServiceOptions options);
@@ -66,8 +67,10 @@ class RunningService {
   void move_answer(NodeOptions& options);
   void report_failure(const Error& error);
   void watch_host();
+  void follow_leadership(const NodeStatus& status);
+  void lead(GroupId group, Term term, const std::stop_token& stop);
 
-  ServiceOptions options_;  // Only the thread for callbacks uses the callbacks in it.
+  ServiceOptions options_;  // Each of its callbacks is used only by the threads that run it.
   std::shared_ptr<runtime::WaitingRoom> room_;  // of all sessions
   std::optional<boost::asio::io_context> signals_;
   std::unique_ptr<Thread> callbacks_;
@@ -76,6 +79,8 @@ class RunningService {
   std::shared_ptr<Instance> member_;
   std::unique_ptr<HostInstance> host_;
   Subscription subscription_;
+  LeaderWork leader_work_;
+  Subscription leadership_;  // on the thread for the network, which no callback blocks
 
   std::mutex mutex_;  // guards the members below
   std::condition_variable is_unused_;

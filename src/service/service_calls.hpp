@@ -25,6 +25,13 @@ struct HeldNode {
                                const CallLimits& limits,
                                const Bytes& command);
 
+/// Does the same for the request of a client's own session.
+[[nodiscard]] bool maybe_route(RunningService& service,
+                               GroupId group,
+                               detail::Answer<ProposeResult>& answer,
+                               const CallLimits& limits,
+                               const SessionRequest& request);
+
 /// The completion handler of all calls.
 template <class T>
 struct Answering {

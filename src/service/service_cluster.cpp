@@ -33,6 +33,26 @@ assembly::Answering<T> explaining(assembly::RunningService& service,
   return {&service, {std::move(use), nullptr}, std::move(answer)};
 }
 
+/// Calls `start` with the group's replica here, and with the completion of a query.
+template <class Start>
+void query_here(assembly::RunningService& service,
+                GroupId group,
+                detail::Answer<Bytes> answer,
+                const CallLimits& limits,
+                const Start& start) {
+  const assembly::HeldNode held = assembly::hold(service, group);
+  assembly::Answering<Bytes> handler{&service, held, std::move(answer)};
+  if (held.node == nullptr) return handler(Result<Bytes>(not_running(service, group)));
+  auto explained = [handler = std::move(handler)](Result<Bytes> result) mutable {
+    result || !result.error().detail().empty() ? handler(std::move(result))
+                                               : handler(result.error().code(), Bytes());
+  };
+  runtime::Group& replica = runtime::Group::of(*held.node);
+  start(replica,
+        placement::Router::Answer(
+            with_limits(limits, std::move(explained)), replica.executor(), detail::Effect::read));
+}
+
 Result<void> change_list(assembly::RunningService& service,
                          const placement::ListChange& change,
                          const CallLimits& limits) {
@@ -67,6 +87,23 @@ bool assembly::maybe_route(RunningService& service,
   return true;
 }
 
+bool assembly::maybe_route(RunningService& service,
+                           GroupId group,
+                           detail::Answer<ProposeResult>& answer,
+                           const CallLimits& limits,
+                           const SessionRequest& request) {
+  const auto use = service.use();
+  placement::Placement* cluster = use == nullptr ? nullptr : service.cluster();
+  if (cluster == nullptr) return false;
+  cluster->forward(group,
+                   request,
+                   service.session_options().retry_for,
+                   {with_limits(limits, explaining(service, use, group, std::move(answer))),
+                    cluster->executor(),
+                    detail::Effect::write});
+  return true;
+}
+
 void Replica::start_query(detail::Answer<Bytes> answer,
                           const CallLimits& limits,
                           Bytes question) const {
@@ -80,15 +117,31 @@ void Replica::start_query(detail::Answer<Bytes> answer,
          cluster->executor(),
          detail::Effect::read});
   }
-  const auto seen = std::make_shared<Result<Bytes>>(Errc::stopped);
-  start_read({[seen, give = answer.give](const Result<void>& read) {
-                read ? give(*seen) : give(read.error());
-              },
-              answer.is_callback},
-             limits,
-             [seen, question](const StateMachine& machine, const ReadPosition&) {
-               *seen = machine.answer_query(question);
-             });
+  query_here(*service_, group_, std::move(answer), limits, [&](auto& replica, auto done) {
+    const auto caller = std::make_shared<decltype(done)>(std::move(done));
+    replica.query(
+        question, caller->call(), [caller](Result<Bytes> given) { (*caller)(std::move(given)); });
+  });
+}
+
+void Replica::start_watch(detail::Answer<Bytes> answer,
+                          const CallLimits& limits,
+                          Bytes question,
+                          Bytes known) const {
+  const auto use = service_->use();
+  if (placement::Placement* cluster = use == nullptr ? nullptr : service_->cluster()) {
+    return cluster->watch(
+        group_,
+        std::move(question),
+        std::move(known),
+        {service_->session_options().retry_for},
+        {with_limits(limits, explaining(*service_, use, group_, std::move(answer))),
+         cluster->executor(),
+         detail::Effect::read});
+  }
+  query_here(*service_, group_, std::move(answer), limits, [&](auto& replica, auto done) {
+    replica.watches().watch(question, known, std::move(done));
+  });
 }
 
 void Replica::start_locate(detail::Answer<std::vector<Member>> answer) const {

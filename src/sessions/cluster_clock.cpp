@@ -19,10 +19,15 @@ std::uint64_t ClusterClock::at(std::uint64_t local_time) const {
 void ClusterClock::observe(std::uint64_t cluster_time) {
   const std::uint64_t local = local_time_();
   const std::lock_guard lock(mutex_);
-  // Starting again from each observation would lose what a command takes from its stamp to here:
-  // under a steady load, where every stamp rests on one that is a round trip old, time would all
-  // but stand still.
+  state_time_ = cluster_time;
   if (!base_ || cluster_time > at(local)) base_ = Base{cluster_time, local};
+}
+
+void ClusterClock::set(std::uint64_t cluster_time) {
+  const std::uint64_t local = local_time_();
+  const std::lock_guard lock(mutex_);
+  // Groups that set each other's clock back would lose a message's delay with every command.
+  base_ = Base{std::max(cluster_time, groups_ > 1 ? at(local) : state_time_), local};
 }
 
 std::uint64_t ClusterClock::now() const {

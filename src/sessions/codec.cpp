@@ -159,6 +159,31 @@ Result<SessionRequest> request_of(const Fields& fields, const Bytes& command) {
   return Error(Errc::malformed, "unknown type of session request");
 }
 
+/// The kind and the time are a request's first fields, and the time is left out if it is 0.
+struct Stamp {
+  static constexpr std::size_t kOffset = kPreambleBytes + 2;
+
+  std::uint64_t time = 0;
+  std::size_t end = kOffset;
+};
+
+std::optional<Stamp> find_stamp(std::string_view bytes) {
+  constexpr char kind_tag = 1 << 3;
+  constexpr char time_tag = 2 << 3;
+  const auto is_last = [](char byte) { return static_cast<std::uint8_t>(byte) < 0x80; };
+  if (bytes.size() <= Stamp::kOffset || !bytes.starts_with(kMagic) ||
+      bytes[kPreambleBytes - 1] != static_cast<char>(kVersion) ||
+      bytes[kPreambleBytes] != kind_tag || !is_last(bytes[kPreambleBytes + 1]))
+    return std::nullopt;
+  if (bytes[Stamp::kOffset] != time_tag) return Stamp();
+  base::ProtoReader reader(bytes.substr(Stamp::kOffset));
+  if (!reader.next()) return std::nullopt;
+  Stamp stamp{reader.number(), Stamp::kOffset + 2};
+  while (!is_last(bytes[stamp.end - 1]))
+    ++stamp.end;
+  return stamp;
+}
+
 /// Part of `whole`, which `part` must point into.
 Bytes slice_of(const Bytes& whole, std::string_view part) {
   if (part.empty()) return {};
@@ -338,6 +363,19 @@ Bytes encode_answer(const SessionAnswer& answer) {
   const std::string_view response = answer.response.view();
   if (!response.empty()) head.text_head(kContentField, response.size());
   return concatenate({head.bytes(), response});
+}
+
+std::optional<std::uint64_t> stamp_of(const Bytes& payload) {
+  const auto stamp = find_stamp(payload.view());
+  return stamp ? std::optional(stamp->time) : std::nullopt;
+}
+
+Bytes with_stamp(const Bytes& request, std::uint64_t cluster_time) {
+  const std::string_view bytes = request.view();
+  base::ProtoWriter time;
+  time.varint(2, cluster_time);
+  return concatenate(
+      {bytes.substr(0, Stamp::kOffset), time.bytes(), bytes.substr(find_stamp(bytes).value().end)});
 }
 
 Bytes concatenate(std::initializer_list<std::string_view> parts) {

@@ -41,6 +41,11 @@ struct OptionFields {
 /// version of requests, so that members who would keep something else stop.
 [[nodiscard]] Bytes encode_answer(const SessionAnswer& answer);
 
+/// Returns the cluster time in an encoded request, or nothing if `payload` does not begin like one.
+[[nodiscard]] std::optional<std::uint64_t> stamp_of(const Bytes& payload);
+/// Returns the request with another cluster time. It must have a stamp_of().
+[[nodiscard]] Bytes with_stamp(const Bytes& request, std::uint64_t cluster_time);
+
 [[nodiscard]] Bytes concatenate(std::initializer_list<std::string_view> parts);
 
 }  // namespace raftkit::sessions

@@ -81,6 +81,8 @@ if(NOT RAFTKIT_SANITIZE)
   list(TRANSFORM boost_options PREPEND -I)
   raftkit_test(unit/asio_macros COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/guest/asio_macros.sh ${CMAKE_CXX_COMPILER}
                                         $<TARGET_FILE:raftkit_base> -I${PROJECT_SOURCE_DIR}/include ${boost_options})
+  raftkit_test(unit/mistakes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/guest/mistakes.sh ${CMAKE_CXX_COMPILER}
+                                     -I${PROJECT_SOURCE_DIR}/include ${boost_options})
 endif()
 
 # g++ 12 destroys twice what braces within a co_await hold, and says nothing: AddressSanitizer does.

@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <type_traits>
 #include <utility>
 
 #include "raftkit/detail/awaited.hpp"
@@ -35,14 +36,27 @@ struct Answer {
   bool is_callback = false;  ///< `give` is the application's code, and may block.
 };
 
+/// asio::use_future can be called with anything, and would lose the answer.
+template <class Done>
+concept FutureToken = requires(Done done) {
+  done.rebind(done.get_allocator());
+};
+
 /// Calls `start` with an Answer that leads to `done`.
 template <class T, class Done, class Start>
 void answer_to(const Callee& /*callee*/, Done done, const Start& start) {
-  // std::function would refuse a callback that cannot be copied.
-  start(Answer<T>{[own = std::make_shared<Done>(std::move(done))](Result<T> given) {
-                    (*own)(std::move(given));
-                  },
-                  true});
+  if constexpr (FutureToken<Done>) {
+    static_assert(!FutureToken<Done>, "Service takes no use_future: omit it, and the call blocks");
+  } else if constexpr (!std::is_invocable_v<Done&, Result<T>>) {
+    static_assert(std::is_invocable_v<Done&, Result<T>>,
+                  "the callback must take one argument, which is the call's raftkit::Result");
+  } else {
+    // std::function would refuse a callback that cannot be copied.
+    start(Answer<T>{[own = std::make_shared<Done>(std::move(done))](Result<T> given) {
+                      (*own)(std::move(given));
+                    },
+                    true});
+  }
 }
 
 /// Calls `start` with an Answer, and waits until it is given.

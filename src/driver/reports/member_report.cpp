@@ -44,6 +44,9 @@ void for_each_number(Report& report, const Visit& visit) {
   visit(29, report.receiver_applied.value);
   visit(30, report.last.term.value);
   visit(31, report.last.index.value);
+  visit(32, report.clock.last.term.value);
+  visit(33, report.clock.last.index.value);
+  visit(34, report.clock.time);
 }
 
 }  // namespace

@@ -188,6 +188,7 @@ MemberReport ReportExchange::describe_self() {
   report.max_payload_bytes = options.self.settings.max_payload_bytes;
   report.heartbeat_milliseconds = options.tick_milliseconds;
   report.health = health_of(options.self.id);
+  if (options.clock != nullptr) report.clock = options.clock->read();
   const Member* published = state_.membership()->find(options.self.id);
   if (published != nullptr &&
       published->settings.promise_milliseconds >= options.self.settings.promise_milliseconds)
@@ -320,6 +321,7 @@ bool ReportExchange::on_agreement(Peer& peer,
   if (report.has_verdict && report.health.error == Errc::history_mismatch)
     listener_.on_peer_waits(peer.id);
   remember(peer, report);
+  compare_clocks(peer, report.clock);
   return true;
 }
 
@@ -381,6 +383,18 @@ void ReportExchange::remember(Peer& peer, const MemberReport& report) {
   }
 }
 
+/// A follower that has caught up has the time of an old command, and reports that it has applied
+/// it. (T2)
+void ReportExchange::compare_clocks(Peer& peer, const ClockReading& reading) {
+  Timekeeper* const clock = state_.options().clock;
+  if (clock == nullptr) return;
+  clock->take(reading);
+  const ClockReading own = clock->read();
+  if (state_.leads() && reading.last == own.last &&
+      reading.time + state_.options().tick_milliseconds < own.time)
+    peer.is_update_due = true;
+}
+
 void ReportExchange::follow_heartbeats(const MemberReport& report, NodeId leader) {
   constexpr std::uint64_t beats_per_timeout = 3;
   const DriverOptions& options = state_.options();
@@ -421,6 +435,11 @@ void ReportExchange::review_settings() {
 const ReportExchange::Known* ReportExchange::find(NodeId peer) const {
   const auto found = std::ranges::find(peers_, peer, &Peer::id);
   return found == peers_.end() || !found->known ? nullptr : &*found->known;
+}
+
+bool ReportExchange::awaits_report_of(NodeId peer) const {
+  const auto found = std::ranges::find(peers_, peer, &Peer::id);
+  return found == peers_.end() || (!found->known && !is_unchecked(*found));
 }
 
 bool ReportExchange::is_ignored(NodeId peer) const {

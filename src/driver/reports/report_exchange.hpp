@@ -88,6 +88,8 @@ class ReportExchange {
 
   /// Returns null if `peer` has not reported, as an older release never does.
   [[nodiscard]] const Known* find(NodeId peer) const;
+  /// Returns whether the peer has not reported, and is not known to run an older release.
+  [[nodiscard]] bool awaits_report_of(NodeId peer) const;
   /// Returns whether the messages of `peer` are ignored (H2).
   [[nodiscard]] bool is_ignored(NodeId peer) const;
   [[nodiscard]] std::size_t differing_peers() const {
@@ -162,6 +164,7 @@ class ReportExchange {
   void note_silence(Peer& peer);
   /// Returns whether the peer's release or transport drops reports.
   [[nodiscard]] bool is_unchecked(const Peer& peer) const;
+  void compare_clocks(Peer& peer, const ClockReading& reading);
   void follow_heartbeats(const MemberReport& report, NodeId leader);
   /// Returns whether `echo` confirms a report.
   [[nodiscard]] bool take_echo(Peer& peer, const Envelope& envelope, std::uint64_t echo);

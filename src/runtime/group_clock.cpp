@@ -1,0 +1,88 @@
+#include "runtime/group_clock.hpp"
+
+#include <algorithm>
+#include <mutex>
+#include <utility>
+
+#include "sessions/encoding.hpp"
+
+namespace raftkit::runtime {
+
+namespace {
+
+constexpr auto kLongestStep = static_cast<std::uint64_t>(sessions::kLongestTimeout.count());
+
+}  // namespace
+
+GroupClock::GroupClock(std::shared_ptr<ClusterClock> clock) : clock_(std::move(clock)) {
+  const std::lock_guard lock(clock_->mutex_);
+  ++clock_->groups_;
+}
+
+GroupClock::~GroupClock() {
+  const std::lock_guard lock(clock_->mutex_);
+  --clock_->groups_;
+}
+
+void GroupClock::anchor_at(EntryId entry) {
+  anchor_ = entry.index;
+  terms_.assign(1, entry.term);
+  last_ = entry;
+}
+
+void GroupClock::begin(EntryId last) {
+  anchor_at(last);
+  has_seen_stamp_ = false;
+}
+
+std::uint64_t GroupClock::horizon() const {
+  const std::lock_guard lock(clock_->mutex_);
+  return std::max(clock_->state_time_, clock_->state_time_ + kLongestStep);
+}
+
+/// The state takes a longer step in several parts, each of which would be a jump.
+void GroupClock::stamp(Bytes& command, Term term, Index applied) {
+  const auto given = sessions::stamp_of(command);
+  if (!given) return;
+  std::uint64_t now = clock_->now();
+  if (applied >= anchor_ && now > horizon()) clock_->set(now = horizon());
+  if (*given != now) command = sessions::with_stamp(command, now);
+  stamped_in_ = term;
+  terms_.clear();  // No other replica has this command yet.
+}
+
+/// A follower that only ever set its clock forward would drift ahead of a slower leader, and make
+/// the time jump when it takes over. The leader keeps its own, or it would lose a moment each time.
+void GroupClock::on_write(const PersistBatch& batch) {
+  constexpr std::size_t most_terms = 8;
+  if (batch.snapshot) {
+    anchor_at(batch.snapshot->last);
+    clock_->set(0);
+  }
+  if (batch.append.empty()) return;
+  if (batch.append.front().id.index <= anchor_) anchor_at(batch.append.front().id);
+  for (auto entry = batch.append.rbegin(); entry != batch.append.rend(); ++entry) {
+    const auto stamp =
+        entry->type == EntryType::normal ? sessions::stamp_of(entry->payload) : std::nullopt;
+    if (!stamp) continue;
+    // An older leader passes on any stamp that a proposer has made.
+    if (entry->id.term != stamped_in_) clock_->set(std::min(*stamp, clock_->now() + kLongestStep));
+    anchor_at(entry->id);
+    has_seen_stamp_ = true;
+    break;
+  }
+  last_ = batch.append.back().id;
+  if (!terms_.empty() && terms_.back() == last_.term) return;
+  if (terms_.size() == most_terms) terms_.erase(terms_.begin());
+  terms_.push_back(last_.term);
+}
+
+/// A log that ends in one of `terms_`, and not before the anchor, has this replica's last stamp.
+/// Both clocks count whole milliseconds, so each exchange could otherwise gain one.
+void GroupClock::take(const driver::ClockReading& reading) {
+  if (reading.last.index >= anchor_ && std::ranges::count(terms_, reading.last.term) > 0 &&
+      reading.time > clock_->now() + 1)
+    clock_->set(reading.time - 1);
+}
+
+}  // namespace raftkit::runtime

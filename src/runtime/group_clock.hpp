@@ -1,0 +1,47 @@
+// Makes one clock of the ClusterClocks of a group's replicas.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "raftkit/sessions.hpp"
+
+#include "driver/timekeeper.hpp"
+
+namespace raftkit::runtime {
+
+/// The replica's time is never more than the stamp of a command in its log, plus the time that has
+/// passed since that command was stamped. Whichever replica leads next can therefore stamp its own
+/// time. Owner: the engine's strand.
+class GroupClock final : public driver::Timekeeper {
+ public:
+  explicit GroupClock(std::shared_ptr<ClusterClock> clock);
+  GroupClock(const GroupClock&) = delete;
+  GroupClock(GroupClock&&) = delete;
+  GroupClock& operator=(const GroupClock&) = delete;
+  GroupClock& operator=(GroupClock&&) = delete;
+  ~GroupClock() override;
+
+  void begin(EntryId last) override;
+  void stamp(Bytes& command, Term term, Index applied) override;
+  void on_write(const PersistBatch& batch) override;
+  void take(const driver::ClockReading& reading) override;
+  [[nodiscard]] driver::ClockReading read() const override { return {last_, clock_->now()}; }
+  [[nodiscard]] bool has_seen_stamp() const override { return has_seen_stamp_; }
+
+  /// Returns the latest time to which one command can advance the state.
+  [[nodiscard]] std::uint64_t horizon() const;
+
+ private:
+  void anchor_at(EntryId entry);
+
+  std::shared_ptr<ClusterClock> clock_;
+  Index anchor_;             // No later entry of the log has a stamp.
+  std::vector<Term> terms_;  // The leaders of these terms have had the entry at `anchor_`.
+  EntryId last_;
+  Term stamped_in_;
+  bool has_seen_stamp_ = false;
+};
+
+}  // namespace raftkit::runtime

@@ -1,0 +1,79 @@
+#include "runtime/group_timer.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/no_throw.hpp"
+#include "runtime/group.hpp"
+
+namespace raftkit::runtime {
+
+GroupTimer::Answer GroupTimer::ask(Term term) const {
+  if (!is_wanted_.load(std::memory_order_relaxed)) return std::optional<Next>();
+  return base::no_throw(Errc::state_machine_failed, [&]() -> Answer {
+    const std::optional<TimedCommand> timed = group_.state_machine().next_timed_command();
+    if (!timed) return std::optional<Next>();
+    const auto request = encode_plain_command(timed->command, 0);
+    const auto version = request ? group_.version_of(*request) : request.error();
+    if (!version)
+      return Error(Errc::state_machine_failed,
+                   "next_timed_command(): " + version.error().message());
+    return Next{timed->at, *request, *version, term};
+  });
+}
+
+void GroupTimer::set(Answer answer) {
+  if (!answer) {
+    next_.reset();
+    return answer.error() == Errc::damaged ? group_.report_damage(answer.error())
+                                           : group_.driver().fail(answer.error());
+  }
+  next_ = *std::move(answer);
+  if (!next_ || group_.clock() != nullptr) return;
+  next_.reset();
+  if (std::exchange(has_warned_, true)) return;
+  group_.log().log(LogLevel::error,
+                   "timer_without_clock",
+                   "the state machine names a deadline, but has no sessions with a clock, so its "
+                   "timed commands are never applied");
+}
+
+/// The state cannot skip more than 30 days at once, so a later deadline takes a command in between.
+void GroupTimer::maybe_propose(const Next& next) {
+  constexpr std::uint64_t millisecond = 1'000'000;
+  constexpr std::uint64_t minute = 60'000;
+  const driver::Driver& own = group_.replica().driver();
+  if (!own.leads() || own.term() != next.term || !own.takes_requests()) return next_.reset();
+  if (unsettled_.term == next.term && own.applied_index() < unsettled_.index) return;
+  Engine& engine = group_.engine();
+  const std::uint64_t due = std::min(next.at, group_.clock()->horizon() - 60 * minute);
+  const std::uint64_t wait = std::min(due - std::min(due, group_.clock()->read().time), minute);
+  const std::uint64_t now = engine.now();
+  if (const std::uint64_t at = std::max(now + wait * millisecond, paused_until_); at > now) {
+    if (planned_ <= now || at + millisecond < planned_)
+      engine.plan_timer(group_.id(), std::exchange(planned_, at), at);
+    return;
+  }
+  is_proposing_ = true;
+  group_.ask([this, next](driver::Driver& driver) {
+    driver.propose(next.request,
+                   [this, at = next.at](error_code failed, const driver::Proposed&) {
+                     on_outcome(at, failed);
+                   },
+                   {next.term, next.version});
+  });
+}
+
+/// A state machine that never clears its deadline must not fill the log at full speed.
+void GroupTimer::on_outcome(std::uint64_t at, error_code failed) {
+  is_proposing_ = false;
+  const driver::Driver& own = group_.replica().driver();
+  if (failed) unsettled_ = own.last_entry();
+  if (!failed && (!next_ || next_->at != at)) return;
+  const std::chrono::nanoseconds pause = group_.engine().options().heartbeat_interval *
+                                         (failed ? own.options().raft.election_timeout_ticks : 1);
+  paused_until_ = group_.engine().now() + static_cast<std::uint64_t>(pause.count());
+}
+
+}  // namespace raftkit::runtime

@@ -1,0 +1,299 @@
+// The cluster time, timers, watches and the work of leaders, through Service. The simulator tests
+// the first three under faults.
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <future>
+#include <memory>
+#include <mutex>
+#include <sstream>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "support/leases.hpp"
+#include "unit/service/services.hpp"
+
+namespace raftkit::test::cluster_time {
+
+namespace {
+
+constexpr std::uint64_t kDay = 86'400'000;
+
+Bytes text(std::string_view words) {
+  return Bytes::copy_of(words);
+}
+
+/// The clocks of its members stand still until the test moves them.
+class Timed : public Services {
+ public:
+  explicit Timed(std::size_t founders) : Services(founders) {
+    machine = [now = now](const auto&) {
+      const auto clock = std::make_shared<ClusterClock>([now] { return now->load(); });
+      return SessionStateMachine::create(std::make_unique<Leases>(), clock);
+    };
+  }
+
+  Service& place(std::size_t number, ServiceOptions more = {}) {
+    HostLaunchOptions options = host(number);
+    options.placement = {.groups = 1, .replicas = 1};
+    return start(number, options, std::move(more));
+  }
+
+  std::shared_ptr<std::atomic<std::uint64_t>> now = std::make_shared<std::atomic<std::uint64_t>>();
+};
+
+std::uint64_t time_of(const Replica& replica) {
+  return std::stoull(ask(replica, "time"));
+}
+
+std::future<Result<Bytes>> begin_watch(const Replica& replica,
+                                       std::string_view known,
+                                       const CallLimits& limits = {}) {
+  std::promise<Result<Bytes>> promise;
+  auto future = promise.get_future();
+  replica.watch(text("state"),
+                text(known),
+                limits,
+                [promise = std::move(promise)](Result<Bytes> answer) mutable {
+                  promise.set_value(std::move(answer));
+                });
+  return future;
+}
+
+/// Its query `slow` waits at a barrier.
+class SlowQueries final : public Leases {
+ public:
+  explicit SlowQueries(Barrier& barrier) : barrier_(barrier) {}
+
+  [[nodiscard]] bool answers_queries_in_parallel() const override { return true; }
+  [[nodiscard]] Result<Bytes> answer_query(const Bytes& question) const override {
+    if (question.view() == "slow") barrier_.pass();
+    return question;
+  }
+
+ private:
+  Barrier& barrier_;
+};
+
+}  // namespace
+
+TEST_CASE("The time of an idle group outlasts a restart of each member", "[service][T2]") {
+  Timed cluster(3);
+  cluster.start_founders();
+  const std::uint64_t before = time_of(cluster[0]);
+  for (std::size_t each = 0; each < 3; ++each)
+    must(cluster[each].read_index());
+  *cluster.now += 25'000;
+
+  for (std::size_t each = 0; each < 3; ++each) {
+    cluster.stop(each);
+    const auto clock = cluster.start(each).node()->state_machine().clock_of_sessions();
+    wait_until([&] { return clock->now() > before + 24'900; });
+  }
+
+  for (std::size_t each = 0; each < 3; ++each)
+    CHECK(time_of(cluster[each]) - before - 24'900 <= 100);
+}
+
+TEST_CASE("The leader replaces the stamp of a proposer", "[service][T1]") {
+  Timed cluster(3);
+  cluster.start_founders();
+  const std::uint64_t before = time_of(cluster[0]);
+
+  for (std::size_t each = 0; each < 3; ++each) {
+    const detail::Awaited<ProposeResult> done;
+    cluster[each].node()->async_propose(must(encode_plain_command(text("time"), kDay)), done);
+    must(done.wait({}));
+  }
+
+  CHECK(time_of(cluster[0]) == before);
+}
+
+TEST_CASE("A pause of more than 30 days causes no jump afterwards", "[service][T1]") {
+  Timed cluster(1);
+  const Service& member = cluster.start(0);
+  const auto plain_time = [&] {
+    return std::stoull(std::string(must(member.forward(PlainCommand{text("time")})).result.view()));
+  };
+  must(member.read_index());
+  const std::uint64_t before = plain_time();
+  *cluster.now += 45 * kDay;
+
+  CHECK(plain_time() == before + 30 * kDay);
+  CHECK(plain_time() == before + 30 * kDay);
+}
+
+TEST_CASE("A timer ends a lease once, and wakes a watch", "[service][T4]") {
+  const bool is_placed = GENERATE(false, true);
+  Timed cluster(1);
+  const Service& service = is_placed ? cluster.place(0) : cluster.start(0);
+  CHECK(must(service.watch(text("state"), {})).view() == "free");
+  CHECK(ask(service, "take 1000") == "granted");
+  auto ended = begin_watch(service, "held");
+
+  *cluster.now += 999;
+  const CallLimits briefly{.timeout = std::chrono::milliseconds(200)};
+  CHECK(error_of(service.watch(text("state"), text("held"), briefly)) == Errc::timed_out);
+  *cluster.now += 1;
+
+  CHECK(must(ended.get()).view() == "free");
+  CHECK(must(service.query(text("counts"))).view() == "1 1 0");
+}
+
+TEST_CASE("A watch ends with its stop token, and with the service", "[service]") {
+  const bool is_placed = GENERATE(false, true);
+  Timed cluster(1);
+  const Service& service = is_placed ? cluster.place(0) : cluster.start(0);
+  std::stop_source stop;
+  auto cancelled = begin_watch(service, "free", {.stop = stop.get_token()});
+  auto left = begin_watch(service, "free");
+  time_of(service);
+
+  stop.request_stop();
+  CHECK(error_of(cancelled.get()) == boost::asio::error::operation_aborted);
+  cluster.stop(0);
+  CHECK(error_of(left.get()) == Errc::stopped);
+}
+
+TEST_CASE("Watches beyond their memory are refused until others have ended", "[service]") {
+  Timed cluster(1);
+  const Service& member = cluster.start(0);
+  time_of(member);
+  const Bytes question = text(std::string(std::size_t{32} << 20, '?'));
+  std::stop_source stop;
+  for (int each = 0; each < 4; ++each)
+    member.watch(question, text("0 0 0"), {.stop = stop.get_token()}, [](const auto&) {});
+  const auto refusal = [&] {
+    return error_of(member.watch(text("state"), text("free"), {std::chrono::milliseconds(100)}));
+  };
+
+  wait_until([&] { return refusal() == Errc::overloaded; });
+  stop.request_stop();
+  wait_until([&] { return refusal() == Errc::timed_out; });
+}
+
+TEST_CASE("A host without a replica watches and forwards, also through a move", "[service]") {
+  Timed cluster(1);
+  Service& first = cluster.place(0);
+  time_of(first);
+  const Service& second = cluster.place(1);
+  time_of(second);
+  REQUIRE(error_of(second.status()) == Errc::stopped);
+  auto here = begin_watch(first, "free");
+  auto there = begin_watch(second, "free");
+  const SessionId session{must(second.forward(OpenSession{})).index.value};
+  wait_until([&] { return must(first.host_status()).awake <= 1; });  // The list is polled.
+
+  must(first.retire(first.self().id));
+  wait_until([&] { return error_of(first.status()) == Errc::stopped; });
+  const SessionCommand take{session, 1, 1, text("take 1000")};
+
+  CHECK(must(first.forward(take)).result.view() == "granted");
+  CHECK(must(second.forward(take)).result.view() == "granted");
+  CHECK(must(here.get()).view() == "held");
+  CHECK(must(there.get()).view() == "held");
+  must(first.forward(CloseSession{session}));
+  CHECK(error_of(first.forward(take)) == Errc::session_expired);
+  CHECK(error_of(first.replica(GroupId{9}).watch({}, {})) == Errc::not_found);
+}
+
+TEST_CASE("A routed forward() needs sessions", "[service]") {
+  Timed cluster(1);
+  cluster.machine = [](const auto&) { return std::make_unique<Leases>(); };
+  const Service& host = cluster.place(0);
+
+  CHECK(error_of(host.forward(OpenSession{})) == Errc::invalid_argument);
+  CHECK(error_of(host.forward(SessionCommand{SessionId{5}, 1, 1, text("take 1")})) ==
+        Errc::invalid_argument);
+  CHECK(must(host.query(text("state"))).view() == "free");
+}
+
+TEST_CASE("A parallel query holds up neither commands nor other queries", "[service]") {
+  Barrier barrier;
+  Timed cluster(1);
+  cluster.machine = [&](const auto&) {
+    return with_sessions(std::make_unique<SlowQueries>(barrier));
+  };
+  const Service& service = GENERATE(false, true) ? cluster.place(0) : cluster.start(0);
+  auto slow = std::async(std::launch::async, [&] { return service.query(text("slow")); });
+  barrier.await_arrival();
+
+  CHECK(ask(service, "take 100000") == "granted");
+  CHECK(must(service.query(text("fast"))).view() == "fast");
+  barrier.open();
+  CHECK(must(slow.get()).view() == "slow");
+}
+
+TEST_CASE("The leader's work begins on the whole state, and stops with the leadership",
+          "[service]") {
+  struct Run {
+    Term term;
+    std::string state;
+    std::stop_token stop;
+  };
+  std::mutex mutex;
+  std::vector<Run> runs;
+  std::atomic<int> running = 0;
+  ServiceOptions options;
+  options.while_leading = [&](const Replica& replica, Term term, const std::stop_token& stop) {
+    ++running;
+    const auto state = replica.read_local<Leases>(
+        [](const Leases& own) { return own.answer_query(text("state")).value(); });
+    {
+      const std::lock_guard lock(mutex);
+      runs.push_back({term, state ? std::string(state->view()) : "", stop});
+    }
+    static_cast<void>(detail::sleep_unless(stop, 2 * kPatience));
+    --running;
+  };
+  const auto latest_after = [&](Term term) {
+    Run found;
+    wait_until([&] {
+      const std::lock_guard lock(mutex);
+      if (!runs.empty()) found = runs.back();
+      return found.term > term;
+    });
+    return found;
+  };
+  Timed cluster(3);
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster.start(each, cluster.member(each), options);
+  ask(cluster[0], "take 1000");
+  const Term before = must(cluster[0].status()).term;
+  const Run first = latest_after(Term{before.value - 1});
+
+  must(cluster[cluster.await_leader()].transfer_leadership());
+
+  CHECK(latest_after(first.term).state == "held");
+  wait_until([&] { return first.stop.stop_requested(); });
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster.stop(each);
+  CHECK(running == 0);
+}
+
+TEST_CASE("A placed host does the work of its own groups only", "[service]") {
+  std::atomic<int> calls = 0;
+  ServiceOptions options;
+  options.while_leading = [&](const Replica& replica, Term term, const std::stop_token&) {
+    ++calls;
+    static_cast<void>(replica.propose_in_term(term, text("take 1000")));
+  };
+  Timed cluster(1);
+
+  CHECK(must(cluster.place(0, options).watch(text("state"), text("free"))).view() == "held");
+  cluster.stop(0);
+  CHECK(calls == 1);
+}
+
+TEST_CASE("Errors and IDs can be printed", "[service]") {
+  std::ostringstream out;
+
+  out << Error(Errc::stopped, "why") << ' ' << NodeId{255} << ' ' << GroupId{255} << ' '
+      << SessionId{7} << ' ' << EntryId{Term{2}, Index{30}};
+
+  CHECK(out.str() == "why ff 255 7 2/30");
+}
+
+}  // namespace raftkit::test::cluster_time
