@@ -203,6 +203,10 @@ struct SimAnswer {
   Bytes result = {};  ///< The state machine's result, without the envelope of a session.
   /// The client's group. Each group has its own clients, and its own indexes.
   GroupId group = {};
+  /// The true times at which the client began the command and at which it finished. A member's
+  /// clock may run up to a tenth faster or slower.
+  std::chrono::nanoseconds began{0};
+  std::chrono::nanoseconds ended{0};  ///< See `began`.
 };
 
 /// A linearizable read that a simulated client has completed.
@@ -216,6 +220,10 @@ struct SimRead {
   Bytes result = {};
   /// The client's group.
   GroupId group = {};
+  /// The true times at which the client began the read and at which it finished. A member's clock
+  /// may run up to a tenth faster or slower.
+  std::chrono::nanoseconds began{0};
+  std::chrono::nanoseconds ended{0};  ///< See `began`.
 };
 
 /// The verdict of an embedder's check: a description of what is wrong, or nullopt.
@@ -332,6 +340,13 @@ struct SimulationOptions {
   /// call any host. Needs `owned`. Only for the built-in state machine, and without `witness`,
   /// `damage`, `unequal` or a restore.
   bool placed = false;
+
+  /// Each group has a further client for each of these questions, which watches the result of
+  /// StateMachine::answer_query(). When the commands have ended, it must know the final result.
+  std::vector<Bytes> watches = {};
+  /// Called with each result of a watch. SimRead::number is the question's position in `watches`,
+  /// and SimRead::index is 0.
+  std::function<SimComplaint(const SimRead&)> check_watch = {};
 };
 
 /// A random plan of the faults that fit the options' groups and witness.

@@ -125,6 +125,7 @@ Result<std::unique_ptr<SnapshotSink>> ListMachine::restore(const SnapshotMeta& m
 
 Result<Bytes> ListMachine::answer_query(const Bytes& query) const {
   const ListValue& list = state_.lists.at(std::to_integer<std::size_t>(query.data()[0]));
+  if (query.size() > 1) return encode(list);
   return base::encode_record(ListAnswer{state_.applied, encode(list)});
 }
 

@@ -79,8 +79,10 @@ class ListMachine final : public StateMachine {
   void async_sync(std::function<void(Result<Index>)> done) override;
   [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override;
   [[nodiscard]] Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta) override;
-  /// The query is the key of a list, as one byte. The answer is an encoded ListAnswer.
+  /// The query is the key of a list, as one byte. The answer is an encoded ListAnswer. With a
+  /// second byte it is the list alone, which other commands do not change.
   [[nodiscard]] Result<Bytes> answer_query(const Bytes& query) const override;
+  [[nodiscard]] bool answers_queries_in_parallel() const override { return has_parallel_queries_; }
 
   /// From now on, calls report damage when they happen to read it.
   void spoil();
@@ -90,6 +92,7 @@ class ListMachine final : public StateMachine {
   /// While `faults`, which must outlive this, is not 0, a restore throws kInjectedFault.
   void fail_restores_while(const std::uint32_t& faults) { restore_faults_ = &faults; }
   void set_newest_version(std::uint32_t version) { newest_version_ = version; }
+  void set_parallel_queries(bool are_parallel) { has_parallel_queries_ = are_parallel; }
   /// Each snapshot has that many bytes more.
   void set_padding(std::size_t bytes) { padding_ = bytes; }
   static constexpr const char* kInjectedFault = "an injected fault";
@@ -106,6 +109,7 @@ class ListMachine final : public StateMachine {
   bool has_digest_;
   State state_;
   bool is_failing_ = false;
+  bool has_parallel_queries_ = false;
   const std::uint32_t* restore_faults_ = nullptr;
   std::uint32_t newest_version_ = 0;
   std::size_t padding_ = 0;

@@ -51,6 +51,15 @@ class LentStateMachine final : public StateMachine {
   }
   [[nodiscard]] bool survives_full_disk() const override { return inner_.survives_full_disk(); }
   void require_room_to_apply() override { inner_.require_room_to_apply(); }
+  [[nodiscard]] std::optional<TimedCommand> next_timed_command() const override {
+    return inner_.next_timed_command();
+  }
+  [[nodiscard]] bool answers_queries_in_parallel() const override {
+    return inner_.answers_queries_in_parallel();
+  }
+  [[nodiscard]] std::shared_ptr<const void> pin_state_for_thread() const override {
+    return inner_.pin_state_for_thread();
+  }
 
  private:
   StateMachine& inner_;

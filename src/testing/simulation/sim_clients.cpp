@@ -33,6 +33,7 @@ SimClients::SimClients(SimWorld& world, SimGroup& group)
 
 void SimClients::start() {
   is_stopped_ = false;
+  watchers_.set_resting(false);
   for (const std::size_t client : std::exchange(resting_, {}))
     plan_next(client);
 }
@@ -202,8 +203,13 @@ void SimClients::look(std::uint64_t id, SimReplica& node) {
   world_.marks.hit_if(!node.leads(), "read answered by a follower");
 
   if (options_.read) {
-    const SimRead read{
-        pending.client, id, applied, options_.read(node.state_machine(), id), group_.id};
+    const SimRead read{pending.client,
+                       id,
+                       applied,
+                       options_.read(node.state_machine(), id),
+                       group_.id,
+                       SimTime(pending.operation.call),
+                       world_.now()};
     group_.replay.add(applied, {node.id(), id, std::string(read.result.view())});
     if (const SimComplaint complaint =
             options_.check_read ? options_.check_read(read) : std::nullopt)
@@ -267,8 +273,14 @@ void SimClients::tell(const Pending& pending,
                       Bytes result) const {
   const std::optional<std::uint64_t>& number = pending.operation.input.number;
   if (!options_.check_answer || !number) return;
-  if (const SimComplaint complaint = options_.check_answer(
-          {pending.client, *number, outcome, index, std::move(result), group_.id}))
+  if (const SimComplaint complaint = options_.check_answer({pending.client,
+                                                            *number,
+                                                            outcome,
+                                                            index,
+                                                            std::move(result),
+                                                            group_.id,
+                                                            SimTime(pending.operation.call),
+                                                            world_.now()}))
     fail("answers: command " + std::to_string(*number) + ": " + *complaint);
 }
 

@@ -15,6 +15,7 @@
 #include "testing/simulation/sim_backup.hpp"
 #include "testing/simulation/sim_history.hpp"
 #include "testing/simulation/sim_host.hpp"
+#include "testing/simulation/sim_watchers.hpp"
 
 namespace raftkit::testing {
 
@@ -33,7 +34,10 @@ class SimClients {
 
   void start();
   /// No new operations.
-  void stop() { is_stopped_ = true; }
+  void stop() {
+    is_stopped_ = true;
+    watchers_.set_resting(true);
+  }
   /// From now on they pause as if there was no interval.
   void forget_interval() { interval_.reset(); }
   /// Its process has ended: whoever waits for it will never hear.
@@ -41,6 +45,7 @@ class SimClients {
   /// What the clients call there has stopped in good order, so nobody may still be waiting for it.
   void require_answers_from(NodeId host) const;
 
+  [[nodiscard]] SimWatchers& watchers() { return watchers_; }
   [[nodiscard]] const Counts& counts() const { return counts_; }
   [[nodiscard]] std::size_t pending() const { return pending_.size(); }
 
@@ -121,6 +126,7 @@ class SimClients {
   SimWorld& world_;
   SimGroup& group_;
   const SimulationOptions& options_;
+  SimWatchers watchers_{world_, group_};
   std::optional<SimTime> interval_;   // from one beginning of a client to the next, on average
   std::size_t session_clients_ = 0;   // so many propose again until they are answered
   std::vector<std::size_t> resting_;  // until start()

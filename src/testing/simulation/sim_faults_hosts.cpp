@@ -73,7 +73,7 @@ bool SimFaults::strike_process(const Target& target) {
       disturb_by_loss(host, target.lasts);
       host.process().pause();
       count(host.faults.paused, target.lasts, [this, &host] {
-        world_.tickets_disturbed = world_.now();
+        world_.tickets_disturbed = host.faults.resumed_at = world_.now();
         if (host.is_up()) host.process().resume();
       });
       return true;

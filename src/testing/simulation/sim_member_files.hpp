@@ -42,6 +42,7 @@ class SimMemberFiles {
 
   /// The time that the member stamps on session requests.
   [[nodiscard]] std::uint64_t cluster_time() const { return clock_->now(); }
+  [[nodiscard]] bool owns(const ClusterClock& clock) const { return &clock == clock_.get(); }
 
  private:
   /// The content of each file, by its path. A directory has no content.

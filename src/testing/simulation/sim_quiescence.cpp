@@ -59,7 +59,7 @@ Unmet unmet_by_group(SimWorld& world, const SimGroup& group) {
 
   // Without check-quorum, a leader that has lost its quorum keeps calling the others.
   // The coordinator of a placed cluster reads the list of hosts in each round.
-  if (group.has_single_node() || group.id == kHostListGroup ||
+  if (group.has_single_node() || group.id == kHostListGroup || group.has_timer() ||
       (!has_quorum(group) && !world.settings.node.check_quorum))
     return std::nullopt;
   for (const SimReplica* each : group.members()) {

@@ -190,13 +190,61 @@ void SimRecovery::hang_leader(SimGroup& group) {
 
 void SimRecovery::converge() {
   stop_clients();
-  for (auto& [id, group] : world_.groups)
+  if (options_.seed % 4 == 2) keep_time(world_.group({}));
+  for (auto& [id, group] : world_.groups) {
     compare_states(group);
+    if (!world_.is_cut_short()) group.clients->watchers().finish();
+  }
   if (world_.is_cut_short()) return;
   if (world_.has_hosts()) return lose_host();
   check_idle();
   // Comparisons take a share of the limits, and a small message limit refuses the largest commands.
   if (!options_.damage && !options_.unequal) check_limits(world_);
+}
+
+/// The group is idle for a while, and then its hosts restart one after the other, or all but one
+/// together. Only the replicas' memory holds the time since the last command.
+void SimRecovery::keep_time(SimGroup& group) {
+  world_.await(
+      seconds(16), "a request is not answered", [&] { return group.clients->pending() == 0; });
+  std::vector<SimHost*> hosts;
+  for (SimReplica* each : group.serving())
+    hosts.push_back(&each->host());
+  if (hosts.size() < 2 || !group.time.latest() || world_.is_cut_short()) return;
+  commit_everywhere(group);
+  const SimClusterTime::Stamp before = group.time.latest().value();
+  world_.run_for(seconds(6));
+  if (group.has_timer()) {
+    runtime::Group& leader = group.leader()->running();
+    require(leader.timer().next().value().at + 2'000 > leader.clock()->read().time,
+            "timers: a deadline has passed in an idle group, and its command has not come");
+  }
+  if (chance(world_.random, 30)) {
+    std::erase(hosts, &any_of(world_.random, group.serving())->host());
+    restart(group, hosts);
+  } else {
+    for (SimHost* each : hosts)
+      restart(group, {each});
+  }
+  commit_everywhere(group);
+  if (world_.is_cut_short()) return;
+  group.time.require_kept(before, milliseconds(options_.unequal ? 1'500 : 300));
+  world_.marks.hit("time: kept through restarts");
+}
+
+void SimRecovery::restart(SimGroup& group, const std::vector<SimHost*>& hosts) {
+  const SimFault manner = chance(world_.random, 50) ? SimFault::kill : SimFault::stop;
+  for (const SimHost* each : hosts) {
+    const auto place = std::distance(world_.hosts.begin(), world_.hosts.find(each->id()));
+    faults_.apply({{}, manner, static_cast<std::uint32_t>(place), 0, milliseconds(100)});
+  }
+  const auto serves = [](const SimReplica* each) {
+    return each->is_up() && each->host().is_responsive() && each->driver().is_published();
+  };
+  world_.await(20 * kLongestElection, "a group does not serve after a restart", [&] {
+    return world_.is_calm_for(seconds(1)) && group.settled_leader() != nullptr &&
+           std::ranges::all_of(group.members(), serves);
+  });
 }
 
 void SimRecovery::compare_states(SimGroup& group) {
@@ -234,6 +282,7 @@ void SimRecovery::compare_states(SimGroup& group) {
 void SimRecovery::check_idle() {
   constexpr std::uint64_t ticks = 20;
   constexpr std::uint64_t most = 30;  // per node and tick; heartbeats are half of it
+  if (world_.group({}).has_timer()) return;
   const std::uint64_t before = world_.clock.events();
   world_.run_for(ticks * world_.settings.node.heartbeat_interval);
   const std::uint64_t events = world_.clock.events() - before;

@@ -29,6 +29,8 @@ class SimRecovery {
   void await_service(SimReplica& replica, const char* otherwise);
   void hang_leader(SimGroup& group);
   void compare_states(SimGroup& group);
+  void keep_time(SimGroup& group);
+  void restart(SimGroup& group, const std::vector<SimHost*>& hosts);
   void check_idle();
   void lose_host();
   void force_owned(SimReplica& survivor);

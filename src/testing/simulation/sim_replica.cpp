@@ -96,6 +96,7 @@ void SimReplica::make_state_machine() {
   lists->fail_restores_while(host_.faults.failed_restore);
   lists->set_newest_version(world_.settings.founding_level);
   lists->set_padding(world_.settings.state_padding_bytes);
+  lists->set_parallel_queries(world_.options.seed % 2 == 0);
   lists_ = lists.get();
   machine_ = std::move(lists);
   if (!group_->has_sessions) return;
@@ -231,6 +232,11 @@ void SimReplica::read_later(std::unique_ptr<SnapshotSource> source,
 
 bool SimReplica::is_witness() const {
   return host_.runs_witnesses();
+}
+
+bool SimReplica::keeps_time() const {
+  const auto clock = state_machine().clock_of_sessions();
+  return clock != nullptr && (!files_ || files_->owns(*clock));
 }
 
 Bytes SimReplica::as_proposed(Bytes command) const {

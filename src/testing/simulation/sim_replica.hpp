@@ -123,6 +123,9 @@ class SimReplica final : public runtime::GroupTracer {
   [[nodiscard]] bool is_dismissed() const { return is_dismissed_; }
   [[nodiscard]] bool leads() const { return is_up() && driver().soft_state().role == Role::leader; }
   [[nodiscard]] const driver::Driver& driver() const { return runtime_->replica().driver(); }
+  [[nodiscard]] runtime::Group& running() const { return *runtime_; }
+  /// Returns whether its state machine has a clock that runs in simulated time.
+  [[nodiscard]] bool keeps_time() const;
   [[nodiscard]] hub::Replica::State state() const { return runtime_->replica().state(); }
   /// Of the state machine itself. The driver learns of it a little later.
   [[nodiscard]] Index applied() const { return group_->checks.applied_index(id_); }

@@ -131,6 +131,11 @@ void SimReplica::on_write(PersistBatch& batch) {
   checks().wrote(id_, batch, driver().soft_state(), driver().membership());
   if (world_.options.owned) group_->check_member_ids();
   group_->marks.wrote(id_, batch, driver());
+  // A leader that has yet to restore the founders' state does not know where the time begins.
+  // One that was paused may have stamped these entries long before it writes them.
+  if (leads() && keeps_time() && world_.now() > host_.faults.resumed_at + milliseconds(5) &&
+      driver().applied_index() >= group_->first.last.index)
+    group_->time.appended(batch, driver().term(), world_.now());
   if (batch.id == driver::kLogRepair)
     world_.marks.hit("damage",
                      batch.snapshot ? "entries are replaced by a state" : "entries are sent again");
@@ -151,6 +156,7 @@ void SimReplica::on_write(PersistBatch& batch) {
 void SimReplica::on_applied(const driver::ApplyBatch& batch) {
   require(!has_skipped_, "damage: ", id_, " applies commands to a state that has missed some");
   checks().applied(id_, batch);
+  if (!checks().is_off()) group_->time.applied(batch);
   has_had_state_ = true;
   if (world_.images != nullptr) world_.images->on_applied(*this, batch);
   if (!batch.own.empty()) members_changed_at_ = world_.now();

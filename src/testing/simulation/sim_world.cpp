@@ -55,6 +55,11 @@ bool SimGroup::is_membership_settled() const {
          std::ranges::all_of(membership().members, remembers);
 }
 
+bool SimGroup::has_timer() const {
+  const SimReplica* const found = leader();
+  return found != nullptr && found->running().timer().next().has_value();
+}
+
 bool SimGroup::has_single_node() const {
   return std::ranges::any_of(membership().members, [this](const Member& each) {
     return replicas.at(each.id)->host().is_node();

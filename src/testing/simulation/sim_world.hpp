@@ -12,6 +12,7 @@
 
 #include "hub/notices.hpp"
 #include "testing/simulation/sim_checks.hpp"
+#include "testing/simulation/sim_cluster_time.hpp"
 #include "testing/simulation/sim_history.hpp"
 #include "testing/simulation/sim_marks.hpp"
 #include "testing/simulation/sim_network.hpp"
@@ -35,8 +36,8 @@ enum class Site : std::uint8_t { first, second, third };
 
 /// What the simulation knows about a group, across all hosts.
 struct SimGroup {
-  SimGroup(const SimClock& time, GroupId group, const SnapshotMeta& beginning)
-      : clock(time), id(group), first(beginning), checks(beginning) {}
+  SimGroup(const SimClock& true_time, GroupId group, const SnapshotMeta& beginning)
+      : clock(true_time), id(group), first(beginning), checks(beginning) {}
 
   /// As of the last committed entry.
   [[nodiscard]] const Membership& membership() const { return *checks.oracle().newest_members(); }
@@ -50,6 +51,8 @@ struct SimGroup {
   [[nodiscard]] SimReplica* settled_leader() const;
   /// Returns whether no change is under way, and all members would know the last one after a crash.
   [[nodiscard]] bool is_membership_settled() const;
+  /// Returns whether its state machine has named a deadline, so that further commands will come.
+  [[nodiscard]] bool has_timer() const;
   /// Returns whether some member is a single Node, which neither sleeps nor knows about hosts.
   [[nodiscard]] bool has_single_node() const;
 
@@ -81,6 +84,7 @@ struct SimGroup {
   SimMarks marks;
   SimHistory history{clock};
   SimReplay replay;
+  SimClusterTime time;
   SimClients* clients = nullptr;
   std::map<NodeId, SimReplica*> replicas;  ///< all that there have been, by member ID
 

@@ -35,6 +35,9 @@ std::optional<std::string> find_missing_option(const SimulationOptions& options)
     return "placed cannot be combined with command, witness, damage, unequal or "
            "back_up_and_restore";
   if (options.check_read && !options.read) return "check_read needs read";
+  if (!options.watches.empty() && !options.command)
+    return "watches need a state machine and command";
+  if (options.check_watch && options.watches.empty()) return "check_watch needs watches";
   if (options.on_restore && !options.back_up_and_restore)
     return "on_restore needs back_up_and_restore";
   return std::nullopt;
