@@ -1,139 +1,120 @@
 // A replicated job queue with an HTTP front. Any member takes any request.
 //   POST /sessions                               opens a session: its number
 //   POST /jobs       Session: 7, Sequence: 1     enqueues the body, once, however often it is sent
-//   POST /take?visibility_ms=30000               a job, with the headers Job and Receipt; 204: none
+//   POST /take?visibility_ms=30000&wait_ms=0     a job, with the headers Job and Receipt; 204: none
 //   POST /acknowledge?job=1&receipt=1            it is finished; 410: others can have it by now
 //   GET  /counts, /metrics; POST /members (peer URLs as body); DELETE /members/ID
 #include <charconv>
+#include <thread>
 #include <utility>  // Boost 1.74 needs it before Asio on g++ 12
 
-#include <boost/asio.hpp>
 #include <boost/beast/core.hpp>
 #include <boost/beast/http.hpp>
 
 #include "raftkit/certificate_metrics.hpp"
 #include "raftkit/program.hpp"
 #include "raftkit/prometheus.hpp"
-#include "raftkit/session_client.hpp"
+#include "raftkit/service.hpp"
 
 #include "queue.hpp"
 
-#ifdef BOOST_ASIO_HAS_CO_AWAIT  // Boost 1.74 knows no coroutines of clang's
 namespace {
 
-namespace asio = boost::asio;
 namespace http = boost::beast::http;
-using asio::awaitable;
-using asio::use_awaitable;
 using http::status;
 using raftkit::Bytes;
-using raftkit::SessionStatus;
+using raftkit::Errc;
 using Request = http::request<http::string_body>;
 using Response = http::response<http::string_body>;
 
-struct Server {
-  raftkit::Node& node;
-  const Queue& queue;
-  const raftkit::ClusterClock& clock;
-  raftkit::Metrics& metrics;
-};
+Response reply(status code, std::string_view body = {}) {
+  return {code, 11, std::string(body)};
+}
 
-Response reply(status code, const std::string& body = {}) {
-  return {code, 11, body};
+Response refusal(const raftkit::Error& error) {
+  if (error == Errc::session_expired) return reply(status::gone, "session expired");
+  const bool is_wrong = error == Errc::invalid_argument;  // Any other call may be tried again.
+  return reply(is_wrong ? status::bad_request : status::service_unavailable, error.message());
+}
+
+Response reply(const raftkit::Result<raftkit::ProposeResult>& done) {
+  if (!done) return refusal(done.error());
+  std::istringstream in{std::string(done->result.view())};
+  std::string outcome, job, receipt;
+  if (!(in >> outcome)) return reply(status::ok, to_string(done->index));  // a new session
+  if (!(in >> job >> receipt)) return reply(outcome == "none" ? status::no_content : status::gone);
+  Response response = reply(status::ok, in.str().substr(static_cast<std::size_t>(in.tellg()) + 1));
+  response.set("Job", job);
+  response.set("Receipt", receipt);
+  return response;
 }
 
 /// The one after `name`, or `value`.
 std::uint64_t number(boost::beast::string_view text,
-                     boost::beast::string_view name = "",
+                     const char* name = "",
                      std::uint64_t value = 0) {
   const auto at = text.find(name);
-  if (at != text.npos) std::from_chars(text.data() + at + name.size(), text.end(), value);
+  if (at != text.npos) std::from_chars(text.data() + at + std::strlen(name), text.end(), value);
   return value;
 }
 
-awaitable<Response> propose(Server& service, const raftkit::Result<Bytes> command) {
-  if (!command) co_return reply(status::bad_request, command.error().message());
-  const auto done = co_await service.node.async_propose(*command, use_awaitable);
-  const auto answer = raftkit::decode_session_answer(done.result).value();
-  if (answer.status == SessionStatus::opened) co_return reply(status::ok, to_string(answer.index));
-  if (answer.status == SessionStatus::expired) co_return reply(status::gone, "session expired");
-  if (answer.status != SessionStatus::applied)
-    co_return reply(status::conflict, "stale or refused sequence number");
-  const std::string text(answer.response.view());
-  std::istringstream in(text);
-  std::string outcome, job, receipt;
-  in >> outcome >> job >> receipt;
-  if (outcome != "done") co_return reply(outcome == "none" ? status::no_content : status::gone);
-  Response response = reply(status::ok, text.substr(static_cast<std::size_t>(in.tellg()) + 1));
-  response.set("Job", job);
-  response.set("Receipt", receipt);
-  co_return response;
+Response take(const raftkit::Replica& queue, boost::beast::string_view target) {
+  using Clock = std::chrono::steady_clock;
+  const auto command = "take " + std::to_string(number(target, "visibility_ms=", 30'000));
+  const auto end = Clock::now() + std::chrono::milliseconds(
+                                      std::min<std::uint64_t>(number(target, "wait_ms="), 60'000));
+  for (;;) {  // Another client may be faster.
+    Response response = reply(queue.propose(Bytes::copy_of(command)));
+    if (response.result() != status::no_content || Clock::now() >= end ||
+        !queue.watch(Bytes::copy_of("free"), Bytes::copy_of("no"), {.timeout = end - Clock::now()}))
+      return response;
+  }
 }
 
-awaitable<Response> handle(Server& service, const Request& request) {
+Response handle(const raftkit::Replica& queue, raftkit::Metrics& metrics, const Request& request) {
   const auto target = request.target();
-  const auto now = service.clock.now();
   const auto is = [&](http::verb verb, const char* path) {
     return request.method() == verb && target.starts_with(path);
   };
-  if (is(http::verb::post, "/sessions")) {
-    const raftkit::OpenSession open{{.timeout = std::chrono::minutes(10)}};
-    co_return co_await propose(service, encode_session_request(open, now));
-  }
+  if (is(http::verb::post, "/sessions"))
+    return reply(queue.forward(raftkit::OpenSession{{.timeout = std::chrono::minutes(10)}}));
   if (is(http::verb::post, "/jobs")) {
     const raftkit::SessionId session(number(request["Session"]));
     const auto sequence = number(request["Sequence"]);  // our clients wait for each answer
-    const auto command = Bytes::copy_of("put " + request.body());
-    co_return co_await propose(service,
-                               encode_session_command(session, sequence, sequence, command, now));
+    const auto put = Bytes::copy_of("put " + request.body());
+    return reply(queue.forward(raftkit::SessionCommand{session, sequence, sequence, put}));
   }
-  if (is(http::verb::post, "/take") || is(http::verb::post, "/acknowledge")) {
-    const auto command = target.starts_with("/take")
-                             ? "take " + std::to_string(number(target, "visibility_ms=", 30'000))
-                             : "finish " + std::to_string(number(target, "job=")) + ' ' +
-                                   std::to_string(number(target, "receipt="));
-    co_return co_await propose(service,
-                               raftkit::encode_plain_command(Bytes::copy_of(command), now));
-  }
+  if (is(http::verb::post, "/take")) return take(queue, target);
+  if (is(http::verb::post, "/acknowledge"))
+    return reply(queue.propose(Bytes::copy_of("finish " + std::to_string(number(target, "job=")) +
+                                              ' ' + std::to_string(number(target, "receipt=")))));
   if (is(http::verb::get, "/counts")) {
-    const auto jobs =
-        co_await service.node.async_read([&] { return service.queue.size(); }, use_awaitable);
-    co_return reply(status::ok, std::to_string(jobs) + " jobs\n");
+    const auto jobs = queue.query(Bytes::copy_of("count"));
+    return jobs ? reply(status::ok, jobs->view()) : refusal(jobs.error());
   }
   if (is(http::verb::post, "/members")) {
-    const auto added = co_await service.node.async_add_learner(request.body(), use_awaitable);
-    co_return reply(status::ok, to_string(added) + '\n');
+    const auto added = queue.add_learner(request.body());
+    return added ? reply(status::ok, to_string(*added) + '\n') : refusal(added.error());
   }
   if (is(http::verb::delete_, "/members/")) {
     const auto member = raftkit::parse_node_id({target.data() + 9, target.size() - 9});
-    co_await service.node.async_remove(member.value_or(raftkit::NodeId()), use_awaitable);
-    co_return reply(status::ok);
+    const auto removed = queue.remove(member.value_or(raftkit::NodeId()));
+    return removed ? reply(status::ok) : refusal(removed.error());
   }
-  if (is(http::verb::get, "/metrics")) co_return reply(status::ok, service.metrics.text());
-  co_return reply(status::not_found);
+  return is(http::verb::get, "/metrics") ? reply(status::ok, metrics.text())
+                                         : reply(status::not_found);
 }
 
-awaitable<void> serve(asio::ip::tcp::socket socket, Server& service) {
+void serve(boost::asio::ip::tcp::socket client,
+           const raftkit::Replica& queue,
+           raftkit::Metrics* metrics) {
   boost::beast::flat_buffer buffer;
-  for (bool goes_on = true; goes_on;) {
-    Request request;
-    co_await http::async_read(socket, buffer, request, use_awaitable);
-    Response response;
-    try {
-      response = co_await handle(service, request);
-    } catch (const boost::system::system_error& failed) {  // its text says whether to try again
-      response = reply(status::service_unavailable, failed.code().message() + '\n');
-    }
-    response.keep_alive(goes_on = request.keep_alive());
+  raftkit::error_code failed;
+  for (Request request; !failed && http::read(client, buffer, request, failed) > 0; request = {}) {
+    Response response = handle(queue, *metrics, request);
+    response.keep_alive(request.keep_alive());
     response.prepare_payload();
-    co_await http::async_write(socket, response, use_awaitable);
-  }
-}
-
-awaitable<void> accept(asio::ip::tcp::acceptor port, Server& service) {
-  for (;;) {
-    auto socket = co_await port.async_accept(use_awaitable);
-    asio::co_spawn(port.get_executor(), serve(std::move(socket), service), asio::detached);
+    if (http::write(client, response, failed) == 0 || !request.keep_alive()) return;
   }
 }
 
@@ -142,34 +123,32 @@ awaitable<void> accept(asio::ip::tcp::acceptor port, Server& service) {
 int main(int argc, char** argv) {
   namespace config = raftkit::config;
   raftkit::LaunchOptions options;
-  auto client_urls = config::parse_url_list("http://localhost:8080").value();
+  auto urls = config::parse_url_list("http://localhost:8080").value();
   config::OptionTable table({.name = "jobs", .version_text = "1\n", .environment_prefix = "JOBS_"});
   config::add_member_options(table, options.member);
-  table.add({.name = "listen-client-urls",
-             .group = "Member",
-             .help = "URL to listen on for client requests."},
-            config::bind(client_urls));
+  table.add(
+      {.name = "listen-client-urls", .group = "Member", .help = "URL to listen on for clients."},
+      config::bind(urls));
   const auto start = raftkit::start_program(table, options.member, argc, argv);
   if (start.exit_status) return *start.exit_status;
 
-  const auto clock = raftkit::make_cluster_clock();
-  raftkit::Metrics metrics;
-  Queue queue;
+  // The clients' threads use these two until the process ends.
+  static auto* const io = new boost::asio::io_context;
+  static auto* const metrics = new raftkit::Metrics;
   options.log_sink = start.log;
-  options.metrics = metrics.make_sink("jobs");
-  options.member.peer_tls.options.expiry_sink = raftkit::make_expiry_sink(metrics, "jobs", "peer");
-  options.state_machine = [&](const raftkit::StateMachineHome&) {
-    return raftkit::SessionStateMachine::create(queue, clock);
+  options.metrics = metrics->make_sink("jobs");
+  options.member.peer_tls.options.expiry_sink = raftkit::make_expiry_sink(*metrics, "jobs", "peer");
+  options.state_machine = [](const raftkit::StateMachineHome&) {
+    return raftkit::SessionStateMachine::create(std::make_unique<Queue>(),
+                                                raftkit::make_cluster_clock());
   };
-  asio::io_context io;
-  auto port = raftkit::listen(io.get_executor(), client_urls.front());
+  auto port = raftkit::listen(io->get_executor(), urls.front());
   if (!port) return raftkit::report(*start.log, port.error());
-  const auto member = raftkit::launch(io.get_executor(), options);
-  if (!member) return raftkit::report(*start.log, member.error());
-  Server service{(*member)->node(), queue, *clock, metrics};
-  asio::co_spawn(io, accept(*std::move(port), service), [](const std::exception_ptr& thrown) {
-    if (thrown) std::rethrow_exception(thrown);
-  });
-  return raftkit::run_until_signal(io, **member);
+  auto service = raftkit::Service::start(options);
+  if (!service) return raftkit::report(*start.log, service.error());
+  std::thread([port = *std::move(port), queue = raftkit::Replica(*service)]() mutable {
+    for (;;)
+      std::thread(serve, port.accept(), queue, metrics).detach();
+  }).detach();
+  return service->run_until_signal();
 }
-#endif

@@ -13,7 +13,7 @@
 ///   finish JOB RECEIPT   done JOB RECEIPT, or gone
 ///
 /// A client that takes a job holds it for MILLISECONDS. After that, another client can take the job
-/// and gets a new receipt.
+/// and gets a new receipt. The query `free` answers yes or no, and any other one counts the jobs.
 class Queue final : public raftkit::StateMachine {
  public:
   void apply(std::span<const raftkit::Command> commands,
@@ -21,8 +21,21 @@ class Queue final : public raftkit::StateMachine {
              std::span<raftkit::Bytes> results) override {
     for (std::size_t i = 0; i < commands.size(); ++i) {
       std::istringstream command{std::string(commands[i].payload.view())};
-      results[i] = raftkit::Bytes::copy_of(carry_out(command, commands[i].cluster_time));
+      now_ = commands[i].cluster_time;
+      results[i] = raftkit::Bytes::copy_of(carry_out(command));
     }
+  }
+
+  /// Any command brings the time that frees the first job, and so wakes the clients that wait.
+  [[nodiscard]] std::optional<raftkit::TimedCommand> next_timed_command() const override {
+    if (order_.empty() || has_free_job()) return std::nullopt;
+    return raftkit::TimedCommand{order_.begin()->first, raftkit::Bytes::copy_of("tick")};
+  }
+
+  [[nodiscard]] raftkit::Result<raftkit::Bytes> answer_query(
+      const raftkit::Bytes& question) const override {
+    if (question.view() == "free") return raftkit::Bytes::copy_of(has_free_job() ? "yes" : "no");
+    return raftkit::Bytes::copy_of(std::to_string(jobs_.size()) + " jobs\n");
   }
 
   raftkit::Result<std::unique_ptr<raftkit::SnapshotSource>> capture(
@@ -32,6 +45,7 @@ class Queue final : public raftkit::StateMachine {
     for (const auto& [id, job] : jobs_)
       out << ' ' << id << ' ' << job.free_from << ' ' << job.receipt << ' ' << job.payload.size()
           << ' ' << job.payload;
+    out << " @" << now_;
     return make_snapshot_source(meta, raftkit::Bytes::copy_of(out.str()));
   }
 
@@ -48,11 +62,11 @@ class Queue final : public raftkit::StateMachine {
         order_.emplace(job.free_from, id);
         jobs_.emplace(id, job);
       }
+      in.clear();
+      in.ignore() >> now_;
       return raftkit::Result<void>();
     });
   }
-
-  [[nodiscard]] std::size_t size() const { return jobs_.size(); }
 
  private:
   struct Job {
@@ -61,23 +75,27 @@ class Queue final : public raftkit::StateMachine {
     std::uint64_t receipt = 0;
   };
 
-  std::string carry_out(std::istringstream& command, std::uint64_t now) {
+  [[nodiscard]] bool has_free_job() const {
+    return !order_.empty() && order_.begin()->first <= now_;
+  }
+
+  std::string carry_out(std::istringstream& command) {
     std::string verb;
     std::uint64_t id = 0;
     command >> verb;
     if (verb == "put") {
       id = next_job_++;
-      jobs_[id] = {command.str().substr(4), now};
-      order_.emplace(now, id);
+      jobs_[id] = {command.str().substr(4), now_};
+      order_.emplace(now_, id);
       return "done " + std::to_string(id) + " 0 ";
     }
     if (verb == "take") {
       std::uint64_t milliseconds = 0;
       command >> milliseconds;
-      if (order_.empty() || order_.begin()->first > now) return "none";
+      if (!has_free_job()) return "none";
       id = order_.extract(order_.begin()).value().second;
       Job& job = jobs_[id];
-      job.free_from = now + milliseconds;
+      job.free_from = now_ + milliseconds;
       job.receipt = next_receipt_++;
       order_.emplace(job.free_from, id);
       return "done " + std::to_string(id) + ' ' + std::to_string(job.receipt) + ' ' + job.payload;
@@ -95,4 +113,5 @@ class Queue final : public raftkit::StateMachine {
   std::set<std::pair<std::uint64_t, std::uint64_t>> order_;  // free_from, job
   std::uint64_t next_job_ = 1;
   std::uint64_t next_receipt_ = 1;
+  std::uint64_t now_ = 0;  // of the last command
 };

@@ -81,7 +81,7 @@ raftkit_test(cluster/witness_bytes TIMEOUT 400  # as root, in a network of its o
 # Programs that embed raftkit.
 raftkit_test_ports(port)
 raftkit_test(cluster/jobs TIMEOUT 120
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/jobs.py --program $<TARGET_FILE:jobs> --port ${port}
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/jobs.py --program $<TARGET_FILE:jobs> --waits --port ${port}
           --directory ${CMAKE_CURRENT_BINARY_DIR}/jobs.data)
 raftkit_test_ports(port)
 raftkit_test(cluster/jobs_backup TIMEOUT 120

@@ -21,7 +21,7 @@ CLIENTS = 4
 WORKERS = 2
 
 
-def run(cluster, seconds):
+def run(cluster, seconds, waits):
     cluster.start()
     load = Load(cluster, seconds)
     threads = [threading.Thread(target=load.carry_out, args=(load.enqueue, client)) for client in range(CLIENTS)]
@@ -41,6 +41,8 @@ def run(cluster, seconds):
         raise load.problems[0]
     members.wait_until("all members serve again", lambda: cluster.is_healthy(None))
     check(load)
+    if waits:
+        check_waiting(load)
 
 
 def check(load):
@@ -61,16 +63,27 @@ def check(load):
         raise Failed(f"a job is left: {left[2]}")
 
 
+def check_waiting(load):
+    """Only the timer can free the job, and only the watch can tell the second worker."""
+    session = load.until_answered("POST", "/sessions")[2].strip()
+    load.until_answered("POST", "/jobs", "slow", {"Session": session, "Sequence": "1"})
+    load.until_answered("POST", "/take?visibility_ms=1000&wait_ms=6000")
+    again = load.until_answered("POST", "/take?wait_ms=6000")
+    if again[0] != 200 or again[2] != "slow":
+        raise Failed(f"a waiting worker does not get the job that another one has left: {again[0]}")
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--program", required=True)
     parser.add_argument("--directory", default="jobs.data", help="for data and logs; removed first")
     parser.add_argument("--port", type=int, default=24400, help="the first of six on 127.0.0.1")
     parser.add_argument("--seconds", type=float, default=6, help="of load (default: 6)")
+    parser.add_argument("--waits", action="store_true", help="the program's /take has wait_ms")
     options = parser.parse_args()
     cluster = Jobs(os.path.abspath(options.program), os.path.abspath(options.directory), options.port)
     try:
-        run(cluster, options.seconds)
+        run(cluster, options.seconds, options.waits)
     except (Failed, RuntimeError) as reason:
         print(f"FAILED: {reason}")
         cluster.show_logs()
