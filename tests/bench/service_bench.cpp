@@ -5,6 +5,7 @@
 //   service-bench GROUPS CALLERS COMMAND ANSWER        one cell; the last two are bytes
 //   service-bench memory                               writes and reads 2 GiB on one host
 //   service-bench routed                               a host without a replica against the leader
+//   service-bench watches                              commands beside 1,000 watches, and without
 #include <algorithm>
 #include <atomic>
 #include <ctime>
@@ -63,6 +64,11 @@ struct Store final : RocksDbStateMachine {
     std::string answer;
     check(database.db->Get({}, "10000000", &answer));
     return Bytes::copy_of(answer);
+  }
+  [[nodiscard]] Result<Bytes> answer_query(const Bytes& key) const override {
+    std::string value;
+    check(database()->db->Get({}, key.view(), &value));
+    return Bytes::copy_of(value);
   }
 };
 
@@ -178,6 +184,34 @@ void compare_routes() {
   }
 }
 
+/// No command concerns the watches.
+void compare_watches() {
+  for (const std::uint64_t groups : {1U, 48U}) {
+    for (const std::size_t callers : {1U, 64U}) {
+      Hosts hosts(3, {groups, callers, 100, 100, true}, true);
+      std::array<double, 2> costs = {};
+      std::array<std::chrono::duration<double>, 2> times = {};
+      for (std::size_t round = 0; round < 8; ++round) {
+        const std::stop_source stop;
+        for (std::uint64_t key = 0; key < round % 2 * 1'000; ++key) {
+          hosts.replica(key).watch(Bytes::copy_of("w" + std::to_string(key)),
+                                   {},
+                                   {.stop = stop.get_token()},
+                                   [](const auto&) {});
+        }
+        std::this_thread::sleep_for(std::chrono::seconds(round == 0 ? 10 : 3));
+        const auto began = std::chrono::steady_clock::now();
+        costs.at(round % 2) += hosts.run(callers == 1 ? 1'500 : 15'000);
+        times.at(round % 2) += std::chrono::steady_clock::now() - began;
+        std::stop_source(stop).request_stop();
+      }
+      std::cout << groups << " groups, " << callers << " callers: " << std::fixed
+                << std::setprecision(2) << costs[1] / costs[0] << " times the CPU time, "
+                << times[1] / times[0] << " times as long" << std::endl;
+    }
+  }
+}
+
 void print_memory(const std::string& when, const std::string& field) {
   std::ifstream status("/proc/self/status");
   for (std::string line; std::getline(status, line);) {
@@ -206,6 +240,7 @@ void fill_memory() {
 void run(const std::vector<std::string>& words) {
   if (words == std::vector<std::string>{"memory"}) return fill_memory();
   if (words == std::vector<std::string>{"routed"}) return compare_routes();
+  if (words == std::vector<std::string>{"watches"}) return compare_watches();
   std::cout << "  groups callers command  answer    Node us Service us      ratio\n";
   if (!words.empty())
     return compare({std::stoul(words.at(0)),
