@@ -97,7 +97,7 @@ SqlStateMachine::SqlStateMachine(raftkit::storage::Disk& disk,
     : disk_(disk),
       directory_(std::move(directory)),
       snapshots_(or_throw(raftkit::storage::FileSnapshots::open(disk, directory_ + "/staging"))),
-      sessions_(std::move(clock)) {
+      clock_(std::move(clock)) {
   for (const std::string& name : or_throw(disk_.list(directory_))) {
     if (name.ends_with(".db")) number_ = std::max(number_, number_of(name));
   }

@@ -42,6 +42,9 @@ class SqlStateMachine final : public raftkit::StateMachine {
              raftkit::EntryId last,
              std::span<raftkit::Bytes> results) override;
   void async_sync(std::function<void(raftkit::Result<raftkit::Index>)> done) override;
+  [[nodiscard]] std::shared_ptr<raftkit::ClusterClock> clock_of_sessions() const override {
+    return clock_;
+  }
   [[nodiscard]] bool survives_full_disk() const override { return true; }
   raftkit::Result<std::unique_ptr<raftkit::SnapshotSource>> capture(
       const raftkit::SnapshotMeta& meta) override;
@@ -65,7 +68,8 @@ class SqlStateMachine final : public raftkit::StateMachine {
   raftkit::storage::Disk& disk_;
   std::string directory_;
   raftkit::storage::FileSnapshots snapshots_;
-  raftkit::StoredSessions sessions_;
+  std::shared_ptr<raftkit::ClusterClock> clock_;
+  raftkit::StoredSessions sessions_{clock_};
   std::uint64_t number_ = 0;
   std::unique_ptr<Connection> database_;
   std::optional<raftkit::Error> damage_;  // why the database could not be opened

@@ -171,8 +171,8 @@ class ClusterClock {
   /// The state that this member has applied is of this time.
   void observe(std::uint64_t cluster_time);
   /// Returns the cluster time as this replica knows it, or 0 if it knows none yet. A query may use
-  /// it, but apply() must not. The next command can have an earlier time, by the clocks' drift or
-  /// by what a change of the leader loses.
+  /// it, but apply() must not. It is never before the last command that was applied, and never
+  /// fast. But it can go back towards that command's time, as while the replica catches up.
   [[nodiscard]] std::uint64_t now() const;
 
  private:

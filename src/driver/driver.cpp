@@ -334,16 +334,18 @@ bool Driver::may_submit() const {
 /// Nodes 1 and 2 restart, and elect node 1 before node 3 has told them the time. The first command
 /// would set the clock of node 3 back by all the time for which the group was idle. (T3)
 bool Driver::awaits_time() const {
-  if (options_.clock == nullptr || options_.clock->has_seen_stamp() || is_new() ||
+  if (options_.clock == nullptr) return false;
+  if (!options_.clock->can_stamp(applied_)) return true;
+  if (options_.clock->has_seen_stamp() || is_new() ||
       now_ >= seen_.changed_at + options_.raft.election_timeout_ticks)
     return false;
   return std::ranges::any_of(membership()->members, [this](const Member& each) {
-    return !each.is_witness && is_connected(each.id) && reports_.awaits_report_of(each.id);
+    return !each.is_witness && is_connected(each.id) && reports_.awaits_time_of(each.id);
   });
 }
 
 void Driver::stamp(Proposal& proposal) {
-  if (proposal.type == EntryType::normal) options_.clock->stamp(proposal.payload, term(), applied_);
+  if (proposal.type == EntryType::normal) options_.clock->stamp(proposal.payload, term());
 }
 
 /// A member gets no entries after its removal, so it would never learn what became of a command

@@ -22,12 +22,14 @@ class Timekeeper : public base::Interface {
   virtual void begin(EntryId last) = 0;
   /// Gives the present time to a command that this replica is about to append as the leader of
   /// `term`.
-  virtual void stamp(Bytes& command, Term term, Index applied) = 0;
+  virtual void stamp(Bytes& command, Term term) = 0;
   /// Call it for everything that enters the log.
   virtual void on_write(const PersistBatch& batch) = 0;
   /// Takes another replica's time if that is later, and holds for this replica's log.
   virtual void take(const ClockReading& reading) = 0;
 
+  /// Returns false while the time depends on commands that are not applied yet.
+  [[nodiscard]] virtual bool can_stamp(Index applied) const = 0;
   [[nodiscard]] virtual ClockReading read() const = 0;
   /// Returns whether a command has entered the log since begin().
   [[nodiscard]] virtual bool has_seen_stamp() const = 0;

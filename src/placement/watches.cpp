@@ -63,6 +63,7 @@ void Watches::on_hint(std::uint64_t id, const Result<Bytes>& reply) {
   const auto outcome = base::decode_record<Outcome>(reply);
   if (outcome && outcome->error == Errc{}) return query(id);
   if (outcome && outcome->error == Errc::timed_out) return park(id);
+  if (outcome && outcome->error == Errc::overloaded) return on_answer(id, Errc::overloaded);
   router_.after(site_.timeout_ticks() / 2, [this, id] { query(id); });
 }
 
@@ -127,10 +128,15 @@ void Watches::take(NodeId from, const ParkRequest& request, runtime::HostRequest
   const auto call = std::make_shared<Parked>(site_);
   parked_[{from, request.id}] = call;
   usable_at_[request.group] = site_.now();
-  group->watches().park(
-      request.question, request.known, call, [reply = std::move(reply)](error_code why) mutable {
-        reply(base::encode_record(Outcome{why ? driver::code_of(why) : Errc{}}));
-      });
+  // A watch of this host has its place already.
+  const auto own = from == site_.id() ? watches_.find(request.id) : watches_.end();
+  auto place = own != watches_.end()
+                   ? own->second.place
+                   : site_.watch_budget().take_place(request.question, request.known);
+  auto hint = [reply = std::move(reply)](error_code why) mutable {
+    reply(base::encode_record(Outcome{why ? driver::code_of(why) : Errc{}}));
+  };
+  group->watches().park(request.question, {request.known, call, std::move(hint), std::move(place)});
 }
 
 /// Another replica may see the change, so these requests are given back sooner than the replica

@@ -169,6 +169,7 @@ void Engine::on_tick() {
   scrubber_.tick();
   host_requests_.tick();
   apply_pool_.tick(options_.hub.election_timeout_ticks);
+  watch_budget_.tick();
   std::erase_if(asking_, [this](GroupId id) {
     const auto group = find(id);
     return group == nullptr || !group->tick_requests();

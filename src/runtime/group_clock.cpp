@@ -41,11 +41,11 @@ std::uint64_t GroupClock::horizon() const {
 }
 
 /// The state takes a longer step in several parts, each of which would be a jump.
-void GroupClock::stamp(Bytes& command, Term term, Index applied) {
+void GroupClock::stamp(Bytes& command, Term term) {
   const auto given = sessions::stamp_of(command);
   if (!given) return;
   std::uint64_t now = clock_->now();
-  if (applied >= anchor_ && now > horizon()) clock_->set(now = horizon());
+  if (const std::uint64_t latest = horizon(); now > latest) clock_->set(now = latest);
   if (*given != now) command = sessions::with_stamp(command, now);
   stamped_in_ = term;
   terms_.clear();  // No other replica has this command yet.

@@ -24,7 +24,10 @@ class GroupClock final : public driver::Timekeeper {
   ~GroupClock() override;
 
   void begin(EntryId last) override;
-  void stamp(Bytes& command, Term term, Index applied) override;
+  void stamp(Bytes& command, Term term) override;
+  [[nodiscard]] bool can_stamp(Index applied) const override {
+    return applied >= anchor_ || clock_->now() + 1'000 < horizon();
+  }
   void on_write(const PersistBatch& batch) override;
   void take(const driver::ClockReading& reading) override;
   [[nodiscard]] driver::ClockReading read() const override { return {last_, clock_->now()}; }

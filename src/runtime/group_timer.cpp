@@ -39,7 +39,8 @@ void GroupTimer::set(Answer answer) {
                    "timed commands are never applied");
 }
 
-/// The state cannot skip more than 30 days at once, so a later deadline takes a command in between.
+/// The state cannot skip more than 30 days at once, so a later deadline takes requests in between,
+/// which close a session that does not exist.
 void GroupTimer::maybe_propose(const Next& next) {
   constexpr std::uint64_t millisecond = 1'000'000;
   constexpr std::uint64_t minute = 60'000;
@@ -56,7 +57,12 @@ void GroupTimer::maybe_propose(const Next& next) {
     return;
   }
   is_proposing_ = true;
-  group_.ask([this, next](driver::Driver& driver) {
+  Next sent = next;
+  if (group_.clock()->read().time < next.at) {
+    sent.request = encode_session_request(CloseSession{SessionId{~std::uint64_t{0}}}, 0).value();
+    sent.version = 0;
+  }
+  group_.ask([this, next = std::move(sent)](driver::Driver& driver) {
     driver.propose(next.request,
                    [this, at = next.at](error_code failed, const driver::Proposed&) {
                      on_outcome(at, failed);

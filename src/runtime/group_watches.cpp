@@ -28,8 +28,9 @@ std::shared_ptr<void> WatchBudget::take_place(const Bytes& question, const Bytes
   return room_->take_place(question.size() + known.size() + more_than_a_command);
 }
 
-bool WatchBudget::allows_queries(std::uint64_t now) const {
-  return paid_until_ <= now + 200 * kNanosecondsPerMillisecond;
+bool WatchBudget::allows_queries(std::uint64_t now) {
+  has_refused_ = has_refused_ || paid_until_ > now + 200 * kNanosecondsPerMillisecond;
+  return !has_refused_;
 }
 
 /// One slow query must not delay all other watches by twenty times its length.
@@ -52,27 +53,24 @@ void GroupWatches::watch(const Bytes& question, const Bytes& known, Answer done)
         if (!answer || *answer != known) return (*caller)(std::move(answer));
         if (group == nullptr) return (*caller)(Errc::stopped);
         group->in_strand([this, question, known, call = caller->call(), again] {
-          park(question, known, call, again);
+          park(question,
+               {known, call, again, group_.engine().watch_budget().take_place(question, known)});
         });
       };
   group_.query(question, {}, compare);
 }
 
-void GroupWatches::park(const Bytes& question,
-                        const Bytes& known,
-                        detail::CallPtr call,
-                        Hint hint) {
-  if (!group_.replica().driver().takes_requests()) return hint(Errc::stopped);
-  auto place = group_.engine().watch_budget().take_place(question, known);
-  if (place == nullptr) return hint(Errc::overloaded);
+void GroupWatches::park(const Bytes& question, Watcher watcher) {
+  if (!group_.replica().driver().takes_requests()) return watcher.hint(Errc::stopped);
+  if (watcher.place == nullptr) return watcher.hint(Errc::overloaded);
   // The bytes may be parts of a larger message, which the budget does not count.
   auto found = questions_.find(question.view());
   if (found == questions_.end()) {
     const auto added = std::make_shared<Question>(Question{Bytes::copy_of(question.view())});
     found = questions_.emplace(added->text.view(), added).first;
   }
-  found->second->watchers.push_back(
-      {Bytes::copy_of(known.view()), std::move(call), std::move(hint), std::move(place)});
+  watcher.known = Bytes::copy_of(watcher.known.view());
+  found->second->watchers.push_back(std::move(watcher));
   make_due(found->second);
   group_.engine().watch_requests(group_.id());
   maybe_ask();
@@ -146,7 +144,9 @@ void GroupWatches::make_due(const QuestionPtr& question) {
 void GroupWatches::maybe_ask() {
   constexpr std::size_t most_questions = 256;
   Engine& engine = group_.engine();
-  if (is_asking_ || !engine.watch_budget().allows_queries(engine.now())) return;
+  if (is_asking_ || (due_.empty() && !has_changed_) ||
+      !engine.watch_budget().allows_queries(engine.now()))
+    return;
   if (left_in_pass_ == 0) {
     if (std::exchange(has_changed_, false)) {
       for (const auto& [text, question] : questions_)

@@ -28,13 +28,16 @@ class WatchBudget {
 
   /// Returns the memory of one watch, which is taken until it is destroyed, or else null.
   [[nodiscard]] std::shared_ptr<void> take_place(const Bytes& question, const Bytes& known);
-  /// Both take the time of Engine::now().
-  [[nodiscard]] bool allows_queries(std::uint64_t now) const;
+  /// After a refusal, it refuses all groups until the next tick, at which all have the same chance.
+  /// This and charge() take the time of Engine::now().
+  [[nodiscard]] bool allows_queries(std::uint64_t now);
+  void tick() { has_refused_ = false; }
   void charge(std::uint64_t now, std::uint64_t nanoseconds);
 
  private:
   std::shared_ptr<WaitingRoom> room_;
   std::uint64_t paid_until_ = 0;
+  bool has_refused_ = false;
 };
 
 /// After commands, it asks the state machine each distinct question again, within the budget. A
@@ -49,9 +52,15 @@ class GroupWatches {
 
   /// Carries out Replica::watch() on this replica alone. Any thread.
   void watch(const Bytes& question, const Bytes& known, Answer done);
-  /// Calls `hint` when the answer here is not `known`. Errors: timed_out, if `call` has ended ·
-  /// overloaded · no_leader · damaged · stopped.
-  void park(const Bytes& question, const Bytes& known, detail::CallPtr call, Hint hint);
+  struct Watcher {
+    Bytes known;
+    detail::CallPtr call;
+    Hint hint;
+    std::shared_ptr<void> place;  ///< from the WatchBudget
+  };
+  /// Calls the hint when the answer here is not the known one. Errors: timed_out, if the call has
+  /// ended · overloaded, if there is no place · no_leader · damaged · stopped.
+  void park(const Bytes& question, Watcher watcher);
   void on_applied() {
     if (questions_.empty()) return;
     has_changed_ = true;
@@ -64,12 +73,6 @@ class GroupWatches {
   [[nodiscard]] bool is_empty() const { return questions_.empty(); }
 
  private:
-  struct Watcher {
-    Bytes known;
-    detail::CallPtr call;
-    Hint hint;
-    std::shared_ptr<void> place;
-  };
   struct Question {
     Bytes text;
     std::vector<Watcher> watchers = {};

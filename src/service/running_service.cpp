@@ -56,6 +56,7 @@ RunningService::RunningService(ServiceOptions options)
       callbacks_(std::make_unique<Thread>("raft-callbacks")),
       answers_(std::make_unique<Thread>("raft-answers")),
       network_(std::make_unique<Thread>("raft-network")),
+      leaders_(options_.while_leading ? std::make_unique<Thread>("raft-leaders") : nullptr),
       leader_work_([this](GroupId group, Term term, const std::stop_token& stop) {
         lead(group, term, stop);
       }) {}
@@ -77,7 +78,7 @@ Result<void> RunningService::start(LaunchOptions options) {
       });
   if (options_.while_leading) {
     leadership_ = member_->node().subscribe(
-        network_->executor(), [this](const NodeStatus& status) { follow_leadership(status); });
+        leaders_->executor(), [this](const NodeStatus& status) { follow_leadership(status); });
   }
   return {};
 }
@@ -104,7 +105,7 @@ Result<void> RunningService::start(HostLaunchOptions options) {
   }
   if (options_.while_leading) {
     leadership_ = host_->host().subscribe(
-        network_->executor(),
+        leaders_->executor(),
         [this](GroupId, const NodeStatus& status) { follow_leadership(status); });
   }
   if (options_.on_failure) watch_host();
@@ -203,6 +204,7 @@ void RunningService::stop() {
   sessions_.clear();
   lock.unlock();
 
+  if (leaders_) leaders_->finish();
   answers_->finish();
   callbacks_->finish();
   network_->finish();
@@ -212,6 +214,7 @@ void RunningService::stop() {
   host_.reset();
   network_.reset();
   answers_.reset();
+  leaders_.reset();
   callbacks_.reset();
   signals_.reset();
   options_ = {};

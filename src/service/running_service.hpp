@@ -76,11 +76,13 @@ class RunningService : public std::enable_shared_from_this<RunningService> {
   std::unique_ptr<Thread> callbacks_;
   std::unique_ptr<Thread> answers_;
   std::unique_ptr<Thread> network_;
+  /// Null without `while_leading`. Its stop callbacks run here, where they hold up no other call.
+  std::unique_ptr<Thread> leaders_;
   std::shared_ptr<Instance> member_;
   std::unique_ptr<HostInstance> host_;
   Subscription subscription_;
   LeaderWork leader_work_;
-  Subscription leadership_;  // on the thread for the network, which no callback blocks
+  Subscription leadership_;
 
   std::mutex mutex_;  // guards the members below
   std::condition_variable is_unused_;

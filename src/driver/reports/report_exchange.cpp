@@ -390,6 +390,7 @@ void ReportExchange::compare_clocks(Peer& peer, const ClockReading& reading) {
   if (clock == nullptr) return;
   clock->take(reading);
   const ClockReading own = clock->read();
+  peer.has_later_time = reading.time > own.time + state_.options().tick_milliseconds;
   if (state_.leads() && reading.last == own.last &&
       reading.time + state_.options().tick_milliseconds < own.time)
     peer.is_update_due = true;
@@ -437,9 +438,9 @@ const ReportExchange::Known* ReportExchange::find(NodeId peer) const {
   return found == peers_.end() || !found->known ? nullptr : &*found->known;
 }
 
-bool ReportExchange::awaits_report_of(NodeId peer) const {
+bool ReportExchange::awaits_time_of(NodeId peer) const {
   const auto found = std::ranges::find(peers_, peer, &Peer::id);
-  return found == peers_.end() || (!found->known && !is_unchecked(*found));
+  return found == peers_.end() || found->has_later_time || (!found->known && !is_unchecked(*found));
 }
 
 bool ReportExchange::is_ignored(NodeId peer) const {

@@ -88,8 +88,8 @@ class ReportExchange {
 
   /// Returns null if `peer` has not reported, as an older release never does.
   [[nodiscard]] const Known* find(NodeId peer) const;
-  /// Returns whether the peer has not reported, and is not known to run an older release.
-  [[nodiscard]] bool awaits_report_of(NodeId peer) const;
+  /// Returns whether the peer may have a later cluster time that this member has yet to take.
+  [[nodiscard]] bool awaits_time_of(NodeId peer) const;
   /// Returns whether the messages of `peer` are ignored (H2).
   [[nodiscard]] bool is_ignored(NodeId peer) const;
   [[nodiscard]] std::size_t differing_peers() const {
@@ -146,6 +146,7 @@ class ReportExchange {
     bool is_update_due = false;
     bool is_ignored = false;
     bool is_rival = false;
+    bool has_later_time = false;           // but had another log, so that it could not be taken
     bool is_heard_without_report = false;  // since the last tick
   };
 

@@ -112,6 +112,19 @@ TEST_CASE("A recovery is advised and accepted only if no handshake is refused") 
   CHECK_THAT(status_text(view), !Contains("remove"));
 }
 
+TEST_CASE("A removed member with a newer log does not keep the survivor from its recovery") {
+  Members members(4);
+  members.kill(kThree);
+  members.kill(NodeId{4});
+  members.lose_leader();
+  control::ReplicaReport& removed = members.replica(kTwo);
+  std::erase_if(removed.members, [](const auto& each) { return each.host == kTwo; });
+  removed.last.index = removed.commit = removed.applied = Index{10};
+
+  CHECK_THAT(message_of(check_survivor(members.view(), {}, kTwo)), Contains("was removed"));
+  CHECK(message_of(check_survivor(members.view(), {}, kOne)).empty());
+}
+
 TEST_CASE("A follower lags only if it lacks what was committed at the earlier look") {
   Members members(3);
   members.replica(kThree).applied = Index{5};

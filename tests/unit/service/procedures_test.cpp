@@ -53,6 +53,18 @@ TEST_CASE("A host's program parses etcd's flags") {
   CHECK(options.member.name == "seven");
 }
 
+TEST_CASE("A program adds its own flags to etcd's") {
+  LaunchOptions options;
+  std::uint32_t port = 0;
+  const std::array words = {"queue", "--name=seven", "--port=80", "--log-level=error"};
+  CHECK_FALSE(start_program(
+      options, static_cast<int>(words.size()), words.data(), [&](config::OptionTable& table) {
+        table.add({.name = "port", .help = "Port for clients."}, config::bind(port, {1, 65535}));
+      }));
+  CHECK(options.member.name == "seven");
+  CHECK(port == 80);
+}
+
 TEST_CASE("A client reads its own write on any member, and old data without a quorum") {
   Members members;
   const Index written = must(members[0].propose(Bytes::copy_of("a"))).index;

@@ -142,6 +142,20 @@ TEST_CASE("A timer ends a lease once, and wakes a watch", "[service][T4]") {
   CHECK(must(service.query(text("counts"))).view() == "1 1 0");
 }
 
+TEST_CASE("A deadline after more than 30 days gets one command, and in time", "[service][T4]") {
+  Timed cluster(1);
+  const Service& member = cluster.start(0);
+  CHECK(ask(member, "take " + std::to_string(50 * kDay)) == "granted");
+  const Index granted = must(member.read_index());
+
+  *cluster.now += 30 * kDay;
+  wait_until([&] { return must(member.status()).applied > granted; });
+  *cluster.now += 20 * kDay;
+
+  CHECK(must(member.watch(text("state"), text("held"))).view() == "free");
+  CHECK(must(member.query(text("counts"))).view() == "1 1 0");
+}
+
 TEST_CASE("A watch ends with its stop token, and with the service", "[service]") {
   const bool is_placed = GENERATE(false, true);
   Timed cluster(1);
@@ -159,7 +173,7 @@ TEST_CASE("A watch ends with its stop token, and with the service", "[service]")
 
 TEST_CASE("Watches beyond their memory are refused until others have ended", "[service]") {
   Timed cluster(1);
-  const Service& member = cluster.start(0);
+  const Service& member = GENERATE(false, true) ? cluster.place(0) : cluster.start(0);
   time_of(member);
   const Bytes question = text(std::string(std::size_t{32} << 20, '?'));
   std::stop_source stop;

@@ -1,0 +1,83 @@
+// The rules by which a replica sets its clock.
+#include "runtime/group_clock.hpp"
+
+#include <cstdint>
+#include <memory>
+
+#include <catch2/catch.hpp>
+
+#include "sessions/encoding.hpp"
+
+namespace raftkit::test::group_clock {
+
+namespace {
+
+EntryId at(std::uint64_t term, std::uint64_t index) {
+  return {Term{term}, Index{index}};
+}
+
+Bytes stamped(std::uint64_t time) {
+  return encode_plain_command(Bytes::copy_of("a"), time).value();
+}
+
+struct Keeper {
+  void append(EntryId id, const Bytes& payload = {}) {
+    PersistBatch batch;
+    batch.append.push_back({id, EntryType::normal, payload});
+    clock.on_write(batch);
+  }
+
+  std::uint64_t local = 0;
+  std::shared_ptr<ClusterClock> shown = std::make_shared<ClusterClock>([this] { return local; });
+  runtime::GroupClock clock{shown};
+};
+
+}  // namespace
+
+TEST_CASE("A new stamp leaves the rest of a request as it is", "[sessions][T1]") {
+  const std::uint64_t before = GENERATE(0ULL, 1ULL, 128ULL, ~0ULL);
+  const std::uint64_t after = GENERATE(0ULL, 127ULL, 1ULL << 40);
+
+  CHECK(sessions::stamp_of(stamped(before)) == before);
+  CHECK(sessions::with_stamp(stamped(before), after) == stamped(after));
+  CHECK_FALSE(sessions::stamp_of(stamped(128).slice(0, GENERATE(0U, 6U, 7U, 8U))));
+}
+
+TEST_CASE("A stamp sets a faster follower back, unless groups share its clock", "[sessions][T1]") {
+  Keeper follower;
+  const bool is_shared = GENERATE(false, true);
+  const auto other = is_shared ? std::make_unique<runtime::GroupClock>(follower.shown) : nullptr;
+  follower.append(at(2, 5), stamped(1'000));
+  follower.local += 1'100;
+
+  follower.append(at(2, 6), stamped(2'000));
+
+  CHECK(follower.shown->now() == (is_shared ? 2'100 : 2'000));
+}
+
+TEST_CASE("A leader's own entries do not set its clock back", "[sessions][T1]") {
+  Keeper leader;
+  leader.shown->observe(500);
+  Bytes command = stamped(9'000);
+  leader.clock.stamp(command, Term{2});
+  leader.local += 7;
+
+  leader.append(at(2, 5), command);
+
+  CHECK(command == stamped(500));
+  CHECK(leader.shown->now() == 507);
+}
+
+TEST_CASE("A replica takes the time only from a log that has its last command", "[sessions][T2]") {
+  Keeper replica;
+  replica.append(at(2, 5), stamped(1'000));
+  replica.append(at(4, 6));
+
+  for (const EntryId other : {at(2, 4), at(1, 9), at(3, 9), at(5, 9)})
+    replica.clock.take({other, 9'001});
+  CHECK(replica.shown->now() == 1'000);
+  replica.clock.take({GENERATE(at(2, 5), at(2, 8), at(4, 6)), 9'001});
+  CHECK(replica.shown->now() == 9'000);
+}
+
+}  // namespace raftkit::test::group_clock
