@@ -84,7 +84,8 @@ class Replica {
   /// host and follows the group's moves.
   ///
   /// Errors:
-  /// - timed_out: CallLimits::timeout has passed. Without one, the call waits for any time.
+  /// - timed_out: CallLimits::timeout has passed, which may exceed NodeOptions::request_timeout.
+  ///   Without one, the call waits for any time.
   /// - overloaded: The watches of this host or member take 128 MiB. Each counts 1 KiB, and the
   ///   sizes of `question` and `known`.
   /// - no_leader: The replica has lost touch with its group, and no other one could be asked.
