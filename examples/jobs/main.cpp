@@ -5,6 +5,7 @@
 //   POST /acknowledge?job=1&receipt=1            it is finished; 410: others can have it by now
 //   GET  /counts, /metrics; POST /members (peer URLs as body); DELETE /members/ID
 #include <charconv>
+#include <iostream>
 #include <thread>
 #include <utility>  // Boost 1.74 needs it before Asio on g++ 12
 
@@ -120,35 +121,34 @@ void serve(boost::asio::ip::tcp::socket client,
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) try {
   namespace config = raftkit::config;
   raftkit::LaunchOptions options;
   auto urls = config::parse_url_list("http://localhost:8080").value();
   config::OptionTable table({.name = "jobs", .version_text = "1\n", .environment_prefix = "JOBS_"});
   config::add_member_options(table, options.member);
-  table.add(
-      {.name = "listen-client-urls", .group = "Member", .help = "URL to listen on for clients."},
-      config::bind(urls));
+  table.add("listen-client-urls", "URL to listen on for client requests.", config::bind(urls));
   const auto start = raftkit::start_program(table, options.member, argc, argv);
   if (start.exit_status) return *start.exit_status;
 
-  // The clients' threads use these two until the process ends.
-  static auto* const io = new boost::asio::io_context;
-  static auto* const metrics = new raftkit::Metrics;
+  const auto io = std::make_shared<boost::asio::io_context>();
+  const auto metrics = std::make_shared<raftkit::Metrics>();
   options.log_sink = start.log;
   options.metrics = metrics->make_sink("jobs");
   options.member.peer_tls.options.expiry_sink = raftkit::make_expiry_sink(*metrics, "jobs", "peer");
-  options.state_machine = [](const raftkit::StateMachineHome&) {
-    return raftkit::SessionStateMachine::create(std::make_unique<Queue>(),
-                                                raftkit::make_cluster_clock());
+  options.state_machine = [clock = raftkit::make_cluster_clock()](const auto&) {
+    return raftkit::SessionStateMachine::create(std::make_unique<Queue>(), clock);
   };
   auto port = raftkit::listen(io->get_executor(), urls.front());
   if (!port) return raftkit::report(*start.log, port.error());
   auto service = raftkit::Service::start(options);
   if (!service) return raftkit::report(*start.log, service.error());
-  std::thread([port = *std::move(port), queue = raftkit::Replica(*service)]() mutable {
-    for (;;)
-      std::thread(serve, port.accept(), queue, metrics).detach();
+  std::thread([io, metrics, port = *std::move(port), queue = raftkit::Replica(*service)]() mutable {
+    for (;;)  // It keeps what the clients' threads use until the process ends.
+      std::thread(serve, port.accept(), queue, metrics.get()).detach();
   }).detach();
   return service->run_until_signal();
+} catch (const std::exception& failure) {
+  std::cerr << "jobs: " << failure.what() << '\n';
+  return 1;
 }
