@@ -215,7 +215,8 @@ TEST_CASE("A session that has expired applies nothing any more", "[runtime][sess
   auto opened = open(cluster.node(1), cluster.clock(1));
   REQUIRE_FALSE(opened.code);
 
-  get(cluster.propose(1, encoded(PlainCommand{Bytes::copy_of("later")}, 100'000'000)));
+  cluster.clock(1)->observe(100'000'000);
+  get(cluster.propose(1, encoded(PlainCommand{Bytes::copy_of("later")})));
 
   CHECK(get(propose(opened.value, "a")).code == Errc::session_expired);
   CHECK(get(propose(opened.value, "b")).code == Errc::session_expired);
@@ -338,7 +339,7 @@ TEST_CASE("Closing a session again is no success until it is closed", "[runtime]
 TEST_CASE("When the session is found expired an earlier copy may have been applied",
           "[runtime][sessions]") {
   Gate gate;
-  const std::string later = encoded(PlainCommand{Bytes::copy_of("later")}, 100'000'000);
+  const std::string later = encoded(PlainCommand{Bytes::copy_of("later")});
   Cluster cluster(1, [](NodeOptions& options) { options.request_timeout = milliseconds(100); });
   cluster.add_sessions();
   cluster.machine(1).before_apply = gate.pass();
@@ -348,6 +349,7 @@ TEST_CASE("When the session is found expired an earlier copy may have been appli
   std::promise<void> second_attempt;
   const auto clock = std::make_shared<ClusterClock>([&] {
     if (++stamps == 3) {  // the session's, the first attempt's, and this
+      cluster.clock(1)->observe(100'000'000);
       cluster.propose(1, later);
       second_attempt.set_value();
     }
