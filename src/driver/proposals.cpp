@@ -294,6 +294,11 @@ void Proposals::tick(bool has_leader, Term term, Index committed) {
   });
 }
 
+bool Proposals::has_queued_change() const {
+  return std::ranges::any_of(
+      queue_, [](const Queued& each) { return each.proposal.type == EntryType::membership; });
+}
+
 bool Proposals::has_commands_under_way(bool has_leader) const {
   const auto is_command = [](const auto& each) { return each.waiter.is_command; };
   return (has_leader && std::ranges::any_of(queue_, is_command)) ||

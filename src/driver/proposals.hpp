@@ -109,6 +109,7 @@ class Proposals {
 
   [[nodiscard]] std::size_t pending() const { return pending_; }
   [[nodiscard]] bool has_queued() const { return !queue_.empty(); }
+  [[nodiscard]] bool has_queued_change() const;
   /// Returns whether a command is in a leader's log, or on its way there.
   [[nodiscard]] bool has_commands_under_way(bool has_leader) const;
   [[nodiscard]] bool awaits_result_up_to(Index last) const {

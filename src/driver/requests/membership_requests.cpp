@@ -53,6 +53,16 @@ void MembershipRequests::propose(const MembershipChange& change, ProposeHandler 
   if (valid) valid = check_witness_support(change);
   if (valid) valid = check_copies(change);
   if (!valid) return proposals_.refuse(std::move(handler), valid.error().code());
+  const auto removes_self = [this](const MemberStep& step) {
+    return step.operation == MemberOperation::remove && step.member.id == state_.options().raft.id;
+  };
+  if (std::ranges::any_of(change.steps, removes_self)) {
+    ++own_removals_;
+    handler = [this, inner = std::move(handler)](error_code code, Proposed proposed) mutable {
+      --own_removals_;
+      inner(code, std::move(proposed));
+    };
+  }
   proposals_.add({EntryType::membership, encode(change)}, std::move(handler));
 }
 

@@ -96,6 +96,32 @@ TEST_CASE("No command of a member is appended behind its removal", "[driver][rem
   CHECK(answer->code == Errc::stopped);
 }
 
+TEST_CASE("A member that has asked for its removal forwards nothing until it knows the outcome",
+          "[driver][removal]") {
+  Group group;
+  const bool is_removed = GENERATE(false, true);
+  group.is_lost = [&](const Envelope& each) {
+    return is_removed ? each.to == NodeId{3} : std::holds_alternative<ProposeRequest>(each.message);
+  };
+  group.request_change(3, {.steps = {{MemberOperation::remove, {NodeId{3}}}}});
+  group.tick_all(2);
+  REQUIRE(group.node(1).membership()->contains(NodeId{3}) != is_removed);
+
+  const auto answer = group.propose(3, "a");
+  group.settle();
+  if (is_removed) {
+    group.node(3).end_stop();
+  } else {
+    group.is_lost = [](const Envelope&) { return false; };
+    group.node(3).on_peer({NodeId{1}, PeerState::disconnected});
+    group.node(3).on_peer({NodeId{1}, PeerState::connected});
+    group.tick_all(2);
+  }
+
+  CHECK(answer->count == 1);
+  CHECK(answer->code == (is_removed ? make_error_code(Errc::stopped) : error_code()));
+}
+
 TEST_CASE("A member whose slow disk stores its removal and the commit at once forwards nothing",
           "[driver][removal]") {
   Group group;
