@@ -34,7 +34,7 @@ std::size_t arena_bytes_of(const Settings& settings) {
 Memtables::Memtables(std::shared_ptr<Pool> pool,
                      std::shared_ptr<OpenDatabase> database,
                      storage::Disk& disk,
-                     Index applied)
+                     Position applied)
     : pool_(std::move(pool)),
       database_(std::move(database)),
       disk_(disk),
@@ -109,7 +109,7 @@ Result<void> Memtables::check_takes_writes() {
   return alone(lock, [&] { return database_->write(empty); });
 }
 
-Result<void> Memtables::write(rocksdb::WriteBatch& batch, Index applied) {
+Result<void> Memtables::write(rocksdb::WriteBatch& batch, Position applied) {
   constexpr std::size_t bytes_per_row = 32;
   const std::size_t bytes = batch.GetDataSize() + batch.Count() * bytes_per_row;
   if (bytes >= bytes_until_look_) {
@@ -178,7 +178,7 @@ void Memtables::seal(Lock& lock) {
 }
 
 void Memtables::seal_for_waiters(Lock& lock) {
-  if (!waiters_.empty() && waiters_.back().index > sealed_up_to_ && health_ && !is_held_ &&
+  if (!waiters_.empty() && waiters_.back().position > sealed_up_to_ && health_ && !is_held_ &&
       !is_busy_)
     seal(lock);
 }
@@ -240,7 +240,7 @@ Result<void> Memtables::check_room_to_flush() {
   return check_room(bytes);
 }
 
-Result<void> Memtables::repeat_writes(const OpenDatabase& successor, Index its_applied) {
+Result<void> Memtables::repeat_writes(const OpenDatabase& successor, Position its_applied) {
   Lock lock(pool_->mutex_);
   pool_->has_changed_.wait(lock, [this] { return !is_busy_ && !is_in_review_; });
   if (its_applied < durable_)
@@ -248,8 +248,8 @@ Result<void> Memtables::repeat_writes(const OpenDatabase& successor, Index its_a
   note_sealed();
   return alone(lock, [&]() -> Result<void> {
     for (const Sealed& sealed : sealed_) {
-      for (const auto& [index, data] : sealed.writes) {
-        if (index <= its_applied) continue;
+      for (const auto& [position, data] : sealed.writes) {
+        if (position <= its_applied) continue;
         rocksdb::WriteBatch batch(data);
         if (auto written = successor.write(batch); !written) return written;
       }
@@ -284,7 +284,7 @@ void Memtables::plan_retry() {
 }
 
 /// A failed database keeps its copies, which repeat_writes() may be reading.
-void Memtables::forget_durable(Lock& lock, Index durable) {
+void Memtables::forget_durable(Lock& lock, Position durable) {
   if (has_failed_) return;
   durable_ = std::max(durable_, durable);
   std::vector<Writes> unneeded;
@@ -301,18 +301,22 @@ void Memtables::forget_durable(Lock& lock, Index durable) {
 void Memtables::review(Lock& lock) {
   const bool retries = std::exchange(is_retry_due_, false);
   const std::size_t unflushed = unflushed_bytes();
+  std::vector<Position> candidates{durable_};
+  for (const Sealed& each : sealed_)
+    candidates.push_back(each.last);
   lock.unlock();
   const bool has_room = retries && check_room(unflushed);
-  const Result<Index> read = database_->applied(rocksdb::kPersistedTier);
+  const Result<Position> read = OwnRows::durable_in(*database_, candidates);
   lock.lock();
   if (has_room && lacks_room()) health_ = {};
   read ? forget_durable(lock, *read) : fail(read.error());
-  const auto is_durable = [&](Index index) { return read && index <= *read; };
+  const auto is_durable = [&](Position position) { return read && position <= *read; };
   pool_->has_changed_.notify_all();
-  while (!waiters_.empty() && (is_durable(waiters_.front().index) || !health_)) {
+  while (!waiters_.empty() && (is_durable(waiters_.front().position) || !health_)) {
     Waiter waiter = std::move(waiters_.front());
     waiters_.pop_front();
-    const Result<Index> outcome = is_durable(waiter.index) ? read : health_.error();
+    const Result<Index> outcome =
+        is_durable(waiter.position) ? Result<Index>(read->index) : health_.error();
     lock.unlock();
     std::exchange(waiter.done, nullptr)(outcome);
     lock.lock();

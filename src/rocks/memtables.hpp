@@ -12,7 +12,7 @@
 
 #include "raftkit/disk.hpp"
 
-#include "rocks/open_database.hpp"
+#include "rocks/own_rows.hpp"
 #include "rocks/pool.hpp"
 
 namespace raftkit::rocks {
@@ -30,7 +30,7 @@ class Memtables final : private OpenDatabase::Observer {
   Memtables(std::shared_ptr<Pool> pool,
             std::shared_ptr<OpenDatabase> database,
             storage::Disk& disk,
-            Index applied);
+            Position applied);
   Memtables(const Memtables&) = delete;
   Memtables(Memtables&&) = delete;
   Memtables& operator=(const Memtables&) = delete;
@@ -40,7 +40,7 @@ class Memtables final : private OpenDatabase::Observer {
   /// Fails if the database cannot flush, and either RocksDB or the pool takes nothing more.
   [[nodiscard]] Result<void> check_takes_writes();
   /// Waits while the pool is full and a flush is running. After out_of_space, nothing was written.
-  [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch, Index applied);
+  [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch, Position applied);
   /// Makes all writes so far durable.
   void sync(Done done);
   /// Does the same, and flushes no later write until `done` has returned.
@@ -53,19 +53,19 @@ class Memtables final : private OpenDatabase::Observer {
   /// Checks that the disk has space for what is not durable. Errors: out_of_space.
   [[nodiscard]] Result<void> check_room_to_flush();
   /// Repeats the writes that `successor` lacks. The database must be abandoned and settled.
-  [[nodiscard]] Result<void> repeat_writes(const OpenDatabase& successor, Index its_applied);
+  [[nodiscard]] Result<void> repeat_writes(const OpenDatabase& successor, Position its_applied);
 
  private:
   friend class Pool;
   using Lock = std::unique_lock<std::mutex>;
-  using Writes = std::vector<std::pair<Index, std::string>>;
+  using Writes = std::vector<std::pair<Position, std::string>>;
   struct Sealed {
-    Index last;
+    Position last;
     std::size_t bytes = 0;
     Writes writes;
   };
   struct Waiter {
-    Index index;
+    Position position;
     Done done;
     bool holds = false;
   };
@@ -93,7 +93,7 @@ class Memtables final : private OpenDatabase::Observer {
   void seal_for_waiters(Lock& lock);
   void note_sealed();
   void plan_retry();
-  void forget_durable(Lock& lock, Index durable);
+  void forget_durable(Lock& lock, Position durable);
   void review(Lock& lock);
 
   const std::shared_ptr<Pool> pool_;
@@ -104,9 +104,9 @@ class Memtables final : private OpenDatabase::Observer {
   std::uint64_t free_bytes_ = 0;  // of the disk; only the owner uses this and the next one
   std::size_t bytes_until_look_ = 0;
 
-  Index applied_;
-  Index sealed_up_to_;
-  Index durable_;
+  Position applied_;
+  Position sealed_up_to_;
+  Position durable_;
   std::size_t open_bytes_ = 0;
   Writes open_writes_;
   std::deque<Sealed> sealed_;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <charconv>
 #include <limits>
 #include <mutex>
 #include <rocksdb/convenience.h>
@@ -13,7 +12,14 @@ namespace raftkit::rocks {
 
 namespace {
 
-constexpr const char* kAppliedKey = "applied";
+/// RocksDB starts all of these threads for each column family, even if it has no table to open.
+int opening_threads_for(const std::string& directory, const rocksdb::DBOptions& options) {
+  constexpr std::size_t files_per_thread = 16;
+  std::vector<std::string> files;
+  if (!options.env->GetChildren(directory, &files).ok()) files.clear();
+  return std::min(options.max_file_opening_threads,
+                  static_cast<int>(files.size() / files_per_thread) + 1);
+}
 
 }  // namespace
 
@@ -64,6 +70,7 @@ Result<std::shared_ptr<OpenDatabase>> OpenDatabase::open(
   self->settings_ = settings;
   self->listener_ = std::make_shared<Listener>();
   settings.database.listeners.push_back(self->listener_);
+  settings.database.max_file_opening_threads = opening_threads_for(*directory, settings.database);
   for (auto& [name, family] : settings.families) {
     if (self->postpones(family)) family.disable_auto_compactions = true;
   }
@@ -139,50 +146,9 @@ OpenDatabase::~OpenDatabase() {
     (void)db->DestroyColumnFamilyHandle(handle);
 }
 
-Result<Index> OpenDatabase::applied(rocksdb::ReadTier tier) const {
-  rocksdb::ReadOptions options;
-  options.read_tier = tier;
-  std::string text;
-  const auto status = db->Get(options, own_, kAppliedKey, &text);
-  if (status.IsNotFound()) return Index{0};
-  if (auto found = result_of(status); !found) return std::move(found).error();
-  Index index;
-  std::from_chars(text.data(), std::to_address(text.end()), index.value);
-  if (text == to_string(index)) return index;
-  return Error(Errc::not_supported,
-               *directory_ + " was written by a newer version of raftkit; run that version");
-}
-
-Result<void> OpenDatabase::load(Index applied, StoredSessions& sessions) const {
-  const std::unique_ptr<rocksdb::Iterator> rows(db->NewIterator({}, own_));
-  rows->Seek(kSessionPrefix);
-  auto loaded = sessions.load(applied, [&]() -> StoredSessions::Next::result_type {
-    if (!rows->Valid()) return std::nullopt;
-    std::pair record(rows->key().ToString().substr(1), rows->value().ToString());
-    rows->Next();
-    return record;
-  });
-  if (!rows->status().ok()) return result_of(rows->status());
-  if (!loaded && loaded.error() == Errc::corrupt_data)
-    return Error(Errc::damaged, loaded.error().message());
-  return loaded;
-}
-
 std::uint64_t OpenDatabase::sum_of(const std::string& property) const {
   std::uint64_t sum = 0;
   return db->GetAggregatedIntProperty(property, &sum) ? sum : 0;
-}
-
-Result<void> OpenDatabase::complete(rocksdb::WriteBatch& batch,
-                                    Index applied,
-                                    const SessionRecords& records) const {
-  auto status = batch.Put(own_, kAppliedKey, to_string(applied));
-  for (const auto& [key, value] : records) {
-    if (!status.ok()) break;
-    status = value ? batch.Put(own_, kSessionPrefix + key, *value)
-                   : batch.Delete(own_, kSessionPrefix + key);
-  }
-  return result_of(status);
 }
 
 Result<void> OpenDatabase::write(rocksdb::WriteBatch& batch) const {
@@ -198,7 +164,7 @@ Result<void> OpenDatabase::seal() const {
   return result_of(db->Flush(at_once, handles_));
 }
 
-Result<void> OpenDatabase::checkpoint(const std::string& path, Index index) const {
+Result<void> OpenDatabase::checkpoint(const std::string& path) const {
   constexpr auto never_flush = std::numeric_limits<std::uint64_t>::max();
   if (settings_.overlay != nullptr)
     return Error(Errc::out_of_space, *directory_ + ": there is no disk space for a checkpoint");
@@ -206,11 +172,7 @@ Result<void> OpenDatabase::checkpoint(const std::string& path, Index index) cons
   auto status = rocksdb::Checkpoint::Create(db, &made);
   const std::unique_ptr<rocksdb::Checkpoint> maker(made);
   if (status.ok()) status = maker->CreateCheckpoint(path, never_flush);
-  const auto found = status.ok() ? applied(rocksdb::kPersistedTier) : result_of(status).error();
-  if (!found) return found.error();
-  if (*found == index) return {};
-  return Error(Errc::unavailable,
-               "a flush of the application has overtaken the checkpoint; try again");
+  return result_of(status);
 }
 
 Result<void> OpenDatabase::flush() const {

@@ -5,16 +5,10 @@
 #include <memory>
 #include <string>
 
-#include "raftkit/stored_sessions.hpp"
-
 #include "base/interface.hpp"
 #include "rocks/settings.hpp"
 
 namespace raftkit::rocks {
-
-/// The keys of the sessions sort after all others in raftkit's family.
-inline constexpr const char* kSessionPrefix = "s";
-inline constexpr const char* kAfterSessions = "t";
 
 /// Thread-safe, as RocksDB is.
 class OpenDatabase : public RocksDbStateMachine::Database {
@@ -52,22 +46,16 @@ class OpenDatabase : public RocksDbStateMachine::Database {
   [[nodiscard]] const std::string& directory() const { return *directory_; }
   [[nodiscard]] bool has_failed_compaction() const;
   [[nodiscard]] const Settings& settings() const { return settings_; }
-  /// With kPersistedTier, it returns the index that would survive a power cut.
-  [[nodiscard]] Result<Index> applied(rocksdb::ReadTier tier = rocksdb::kReadAllTier) const;
-  [[nodiscard]] Result<void> load(Index applied, StoredSessions& sessions) const;
+  [[nodiscard]] rocksdb::ColumnFamilyHandle* own() const { return own_; }
   [[nodiscard]] std::uint64_t sum_of(const std::string& property) const;
 
-  /// Adds the index and the records to the writes of a command.
-  [[nodiscard]] Result<void> complete(rocksdb::WriteBatch& batch,
-                                      Index applied,
-                                      const SessionRecords& records = {}) const;
   /// Writes `batch` atomically. It is durable after a flush.
   [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch) const;
   /// Seals the memtables, which RocksDB's threads then flush.
   [[nodiscard]] Result<void> seal() const;
   [[nodiscard]] Result<void> flush() const;
-  /// Links the files into `path`, without a flush. They must hold the state at `index`.
-  [[nodiscard]] Result<void> checkpoint(const std::string& path, Index index) const;
+  /// Links the files into `path`, without a flush.
+  [[nodiscard]] Result<void> checkpoint(const std::string& path) const;
 
  private:
   class Listener;

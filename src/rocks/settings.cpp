@@ -268,6 +268,7 @@ Settings Settings::for_staging() const {
   Settings staging = *this;
   staging.postpones_compactions = staging.database.avoid_flush_during_shutdown = true;
   staging.database.write_buffer_manager = nullptr;
+  staging.database.row_cache = nullptr;  // RocksDB may refuse to delete a range beside it.
   return staging;
 }
 

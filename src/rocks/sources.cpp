@@ -17,8 +17,8 @@ using Names = std::set<std::string>;
 /// Each read has an iterator of its own, because an iterator keeps memtables and files alive.
 class Rows final : public SnapshotSource {
  public:
-  Rows(const DatabasePtr& database, Names families)
-      : view_(view_of(database)), left_(std::move(families)) {}
+  Rows(const DatabasePtr& database, Names families, SessionRecords unfolded)
+      : view_(view_of(database)), left_(std::move(families)), unfolded_(std::move(unfolded)) {}
 
   [[nodiscard]] const SnapshotMeta& meta() const override { return meta_; }
 
@@ -45,22 +45,43 @@ class Rows final : public SnapshotSource {
     next_key_ || name == kOwnFamily ? rows->Seek(next_key_.value_or(kSessionPrefix))
                                     : rows->SeekToFirst();
     for (; rows->Valid() && pending_.size() < bytes; rows->Next()) {
-      for (const rocksdb::Slice& part : {rocksdb::Slice(name), rows->key(), rows->value()})
-        pending_.append(std::to_string(part.size())).append(":").append(part.data(), part.size());
+      if (name != kOwnFamily || !add_unfolded_up_to(rows->key().ToStringView().substr(1)))
+        add(name, rows->key(), rows->value());
     }
     next_key_ = rows->Valid() ? std::optional(rows->key().ToString()) : std::nullopt;
+    if (name == kOwnFamily && !next_key_) add_unfolded_up_to(std::nullopt);
     return result_of(rows->status());
+  }
+
+  /// Returns whether a fold would replace or delete the record with the key `last`.
+  bool add_unfolded_up_to(std::optional<std::string_view> last) {
+    bool has_last = false;
+    while (!unfolded_.empty() && (!last || unfolded_.begin()->first <= *last)) {
+      const auto record = unfolded_.extract(unfolded_.begin());
+      if (record.mapped()) add(kOwnFamily, kSessionPrefix + record.key(), *record.mapped());
+      has_last = record.key() == last;
+    }
+    return has_last;
+  }
+
+  void add(const rocksdb::Slice& family, const rocksdb::Slice& key, const rocksdb::Slice& value) {
+    for (const rocksdb::Slice& part : {family, key, value})
+      pending_.append(std::to_string(part.size())).append(":").append(part.data(), part.size());
   }
 
   SnapshotMeta meta_;
   DatabasePtr view_;
   Names left_;
+  SessionRecords unfolded_;
   std::optional<std::string> next_key_;
   std::string pending_;
 };
 
-std::unique_ptr<DigestSource> hash_of(const DatabasePtr& database, Names families) {
-  return make_digest_source(std::make_unique<Rows>(database, std::move(families)));
+std::unique_ptr<DigestSource> hash_of(const DatabasePtr& database,
+                                      Names families,
+                                      SessionRecords unfolded = {}) {
+  return make_digest_source(
+      std::make_unique<Rows>(database, std::move(families), std::move(unfolded)));
 }
 
 class ReadFirst final : public DigestSource {
@@ -150,12 +171,14 @@ class Verified final : public SnapshotSource {
 
 }  // namespace
 
-std::unique_ptr<DigestSource> digest_of(const std::shared_ptr<const OpenDatabase>& database) {
+std::unique_ptr<DigestSource> digest_of(const std::shared_ptr<const OpenDatabase>& database,
+                                        SessionRecords unfolded) {
   Names filtered;
   Names compared;
   for (const auto& [name, family] : database->settings().families)
     (has_filter(family) ? filtered : compared).insert(name);
-  return std::make_unique<ReadFirst>(hash_of(database, filtered), hash_of(database, compared));
+  return std::make_unique<ReadFirst>(hash_of(database, filtered),
+                                     hash_of(database, compared, std::move(unfolded)));
 }
 
 std::unique_ptr<SnapshotSource> snapshot_of(const std::shared_ptr<const OpenDatabase>& database,

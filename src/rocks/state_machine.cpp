@@ -9,6 +9,7 @@
 #include "raftkit/rocksdb.hpp"
 
 #include "base/full_disk.hpp"
+#include "base/no_throw.hpp"
 #include "rocks/files.hpp"
 #include "rocks/sources.hpp"
 #include "rocks/view.hpp"
@@ -18,6 +19,8 @@ namespace raftkit {
 namespace {
 
 using rocks::OpenDatabase;
+using rocks::OwnRows;
+using rocks::Position;
 
 void throw_on_error(const Result<void>& result) {
   if (result) return;
@@ -67,7 +70,7 @@ struct RocksDbStateMachine::Impl {
         pool(options.pool ? options.pool->pool_ : rocks::Pool::of_process(options, home)),
         settings(rocks::Settings::make(options, home, pool->cache())),
         clock(is_simulated ? home.simulated_clock : make_cluster_clock()),
-        sessions(clock),
+        rows(clock),
         snapshots(settings ? storage::FileSnapshots::open_directory(disk, home.directory)
                            : settings.error()) {
     applied = snapshots ? open() : snapshots.error();
@@ -81,43 +84,29 @@ struct RocksDbStateMachine::Impl {
     if (!opened && opened.error() == Errc::out_of_space && !settings->database.create_if_missing)
       opened = OpenDatabase::open(snapshots->current(), settings->for_full_disk());
     if (!opened) return std::move(opened).error();
-    auto index = (*opened)->applied();
-    if (!index) return index;
+    const auto position = OwnRows::position_in(**opened);
+    if (!position) return position.error();
     if (what == Sessions::load) {
-      if (auto loaded = (*opened)->load(*index, sessions); !loaded)
-        return std::move(loaded).error();
+      if (auto loaded = rows.load(**opened); !loaded) return std::move(loaded).error();
     }
     memtables = std::make_unique<rocks::Memtables>(
-        pool, *opened, is_simulated ? storage::posix_disk() : disk, *index);
+        pool, *opened, is_simulated ? storage::posix_disk() : disk, *position);
     are_compactions_started = false;
     if (database != nullptr) database->stop_filters();
     const std::lock_guard lock(mutex);
     database.swap(*opened);
-    return index;
+    return position->index;
   }
 
-  /// Shows that a database can be opened before it replaces the state, and brings it up to `index`.
-  /// A seed only gets that index. The files of a failed database also get its `lost` writes.
-  [[nodiscard]] Result<void> prepare(const std::string& path,
-                                     Index index,
-                                     rocks::Memtables* lost = nullptr) const {
+  /// Shows that a database can be opened before it replaces the state, and lets `update` write to
+  /// it.
+  template <class Update>
+  [[nodiscard]] Result<void> prepare(const std::string& path, const Update& update) const {
     if (auto whole = rocks::check_has_own_log(path); !whole) return whole;
     const auto staged =
         OpenDatabase::open(std::make_shared<std::string>(path), settings->for_staging());
     if (!staged) return staged.error();
-    const auto found = (*staged)->applied();
-    if (!found) return found.error();
-    if (*found == index) return {};
-    rocksdb::WriteBatch batch;
-    // A session's ID is an index, so the new log would give out those of another cluster again.
-    if (*found > index) {
-      const auto status = batch.DeleteRange(
-          (*staged)->families.at(rocks::kOwnFamily), rocks::kSessionPrefix, rocks::kAfterSessions);
-      if (!status.ok()) return rocks::result_of(status);
-    }
-    auto done = lost == nullptr ? Result<void>() : lost->repeat_writes(**staged, *found);
-    if (done) done = (*staged)->complete(batch, index);
-    if (done) done = (*staged)->write(batch);
+    const Result<void> done = update(**staged);
     return done ? (*staged)->flush() : done;
   }
 
@@ -131,9 +120,13 @@ struct RocksDbStateMachine::Impl {
     memtables->settle();
     database->abandon();
     const bool has_failed_compaction = database->has_failed_compaction();
-    const auto replaced = snapshots->capture({}, [this](const std::string& path) {
+    const auto repeat_lost_writes = [this](const OpenDatabase& successor) {
+      const auto found = OwnRows::position_in(successor);
+      return found ? memtables->repeat_writes(successor, *found) : found.error();
+    };
+    const auto replaced = snapshots->capture({}, [&](const std::string& path) {
       auto done = rocks::link_database(disk, *snapshots->current(), path);
-      if (done) done = prepare(path, *applied, memtables.get());
+      if (done) done = prepare(path, repeat_lost_writes);
       return done ? snapshots->make_current(path) : done;
     });
     if (replaced && has_failed_compaction) postpone_compactions();
@@ -159,7 +152,10 @@ struct RocksDbStateMachine::Impl {
   }
 
   Result<void> install(const std::string& path, Index index) {
-    if (auto prepared = prepare(path, index); !prepared) return prepared;
+    const auto renumber = [index](const OpenDatabase& staged) {
+      return OwnRows::renumber(staged, index);
+    };
+    if (auto prepared = prepare(path, renumber); !prepared) return prepared;
     if (auto replaced = snapshots->make_current(path); !replaced) return replaced;
     applied = open();
     return applied ? Result<void>() : applied.error();
@@ -177,16 +173,33 @@ struct RocksDbStateMachine::Impl {
     throw_on_error(done);
   }
 
-  void write(Batch& batch, Index index, const SessionRecords& records = {}) {
-    throw_on_error(database->complete(*batch.GetWriteBatch(), index, records));
+  void write(Batch& batch, Index index, std::optional<OwnRows::Applied> request = {}) {
+    rocksdb::WriteBatch& all = *batch.GetWriteBatch();
+    const auto position = rows.complete(*database, all, index, std::move(request));
+    if (!position) throw_on_error(position.error());
     with_room([&] {
-      auto written = memtables->write(*batch.GetWriteBatch(), index);
+      auto written = memtables->write(all, *position);
       if (written || !memtables->needs_reopening()) return written;
       written = maybe_reopen();
-      return written ? memtables->write(*batch.GetWriteBatch(), index) : written;
+      return written ? memtables->write(all, *position) : written;
     });
+    rows.on_written(*position);
     applied = index;
     batch.Clear();
+  }
+
+  /// After an exception, the sessions in memory have a command that the database lacks.
+  Result<void> bring_in_step() { return rows.is_in_step() ? Result<void>() : rows.load(*database); }
+
+  /// Leaves the database as raftkit 0.6.0 can open it.
+  Result<void> fold() {
+    if (!applied || rows.position().is_folded) return {};
+    if (auto loaded = bring_in_step(); !loaded) return loaded;
+    rocksdb::WriteBatch batch;
+    const auto position = rows.fold(*database, batch, *applied);
+    auto written = position ? memtables->write(batch, *position) : position.error();
+    if (written) rows.on_written(*position);
+    return written;
   }
 
   RocksDbOptions options;
@@ -195,7 +208,7 @@ struct RocksDbStateMachine::Impl {
   std::shared_ptr<rocks::Pool> pool;
   Result<rocks::Settings> settings;
   std::shared_ptr<ClusterClock> clock;
-  StoredSessions sessions;
+  OwnRows rows;
   Result<storage::FileSnapshots> snapshots;
   Result<Index> applied = Index{0};  // an error while the database cannot be opened
   std::mutex mutex;                  // guards `database` against readers on other threads
@@ -212,6 +225,8 @@ RocksDbStateMachine::RocksDbStateMachine(const StateMachineHome& home, RocksDbOp
     : impl_(std::make_unique<Impl>(home, std::move(options))) {}
 
 RocksDbStateMachine::~RocksDbStateMachine() {
+  // If this fails, the journal stays, and the next start reads it.
+  static_cast<void>(base::no_throw(Errc::state_machine_failed, [this] { return impl_->fold(); }));
   impl_->memtables.reset();
   if (impl_->database != nullptr) impl_->database->stop_filters();
 }
@@ -252,24 +267,22 @@ void RocksDbStateMachine::apply(std::span<const Command> commands,
   if (!impl_->are_compactions_started && Impl::Clock::now() >= impl_->compactions_due)
     impl_->are_compactions_started = impl_->database->start_compactions().has_value();
   Batch batch(impl_->options.database.comparator, 0, /*overwrite_key=*/true);
-  const auto carry_out = [&](const Command& command) {
+  const sessions::StoredTable::CarryOut carry_out = [&](const Command& command) {
     return apply_command(command, *impl_->database, batch);
   };
   for (std::size_t i = 0; i < commands.size(); ++i) {
-    SessionRecords records;
+    std::optional<OwnRows::Applied> request;
     try {
-      if (impl_->options.sessions) {
-        records = impl_->sessions.apply(commands.subspan(i, 1), results.subspan(i, 1), carry_out);
-      } else {
-        results[i] = carry_out(commands[i]);
-      }
+      if (impl_->options.sessions) request = impl_->rows.apply(commands[i], carry_out);
+      results[i] = request ? request->answer : carry_out(commands[i]);
     } catch (const DiskFull& full) {
-      throw_on_error(impl_->database->load(*impl_->applied, impl_->sessions));
+      throw_on_error(impl_->bring_in_step());
       throw DiskFull(full.what(), i);
     }
-    impl_->write(batch, i + 1 == commands.size() ? last.index : commands[i].id.index, records);
+    impl_->write(batch, commands[i].id.index, std::move(request));
   }
   if (*impl_->applied != last.index) impl_->write(batch, last.index);
+  if (impl_->options.sessions) impl_->rows.tell_clock();
 }
 
 void RocksDbStateMachine::require_room_to_apply() {
@@ -301,10 +314,16 @@ void RocksDbStateMachine::async_sync(std::function<void(Result<Index>)> done) {
 Result<std::unique_ptr<SnapshotSource>> RocksDbStateMachine::capture(const SnapshotMeta& meta) {
   if (!impl_->applied) return impl_->applied.error();
   static_cast<void>(impl_->maybe_reopen());  // Otherwise the source reports the failure.
-  auto checkpoint = impl_->snapshots->capture_lazily(
-      meta, [open = impl_->database, index = *impl_->applied](const std::string& path) {
-        return open->checkpoint(path, index);
-      });
+  auto link = [open = impl_->database, index = *impl_->applied, folded = impl_->fold()](
+                  const std::string& path) -> Result<void> {
+    if (auto linked = folded ? open->checkpoint(path) : folded; !linked) return linked;
+    const auto is_exact = OwnRows::files_end_at(*open, index);
+    if (!is_exact) return is_exact.error();
+    if (*is_exact) return {};
+    return Error(Errc::unavailable,
+                 "a flush of the application has overtaken the checkpoint; try again");
+  };
+  auto checkpoint = impl_->snapshots->capture_lazily(meta, std::move(link));
   auto source = rocks::snapshot_of(impl_->database, *impl_->memtables, std::move(checkpoint));
   if (impl_->is_simulated) source->prepare();
   return source;
@@ -337,7 +356,8 @@ std::uint32_t RocksDbStateMachine::digest_version() const {
 Result<std::unique_ptr<DigestSource>> RocksDbStateMachine::capture_digest(
     const SnapshotMeta& /*meta*/) {
   if (!impl_->applied) return impl_->applied.error();
-  return rocks::digest_of(impl_->database);
+  if (auto loaded = impl_->bring_in_step(); !loaded) return std::move(loaded).error();
+  return rocks::digest_of(impl_->database, impl_->rows.unfolded());
 }
 
 std::shared_ptr<ClusterClock> RocksDbStateMachine::clock_of_sessions() const {

@@ -1,0 +1,227 @@
+// docs/storage-format.md describes the rows.
+#include "rocks/own_rows.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <ranges>
+#include <string_view>
+
+namespace raftkit::rocks {
+
+namespace {
+
+constexpr const char* kAppliedKey = "applied";
+constexpr char kJournalMark = '+';
+constexpr std::string_view kJournalPrefix = "journal";
+constexpr const char* kAfterJournal = "k";
+constexpr const char* kAfterSessions = "t";
+constexpr std::size_t kIndexBytes = 8;
+
+/// A start reads the whole journal. A fold writes at most two rows for each unanswered command, so
+/// it must be much rarer than a session has such commands.
+constexpr std::size_t kMostJournalBytes = std::size_t{1} << 20;
+constexpr std::size_t kBytesPerRow = 96;
+
+class JournalKey {
+ public:
+  explicit JournalKey(Index index) {
+    std::ranges::copy(kJournalPrefix, bytes_.begin());
+    for (char& byte : bytes_ | std::views::reverse | std::views::take(kIndexBytes))
+      byte = static_cast<char>(std::exchange(index.value, index.value >> 8U) & 0xFFU);
+  }
+
+  [[nodiscard]] static Index index_of(const rocksdb::Slice& key) {
+    Index index;
+    for (const char byte : key.ToStringView().substr(kJournalPrefix.size()))
+      index.value = index.value << 8U | static_cast<unsigned char>(byte);
+    return index;
+  }
+  [[nodiscard]] rocksdb::Slice slice() const { return {bytes_.data(), bytes_.size()}; }
+
+ private:
+  std::array<char, kJournalPrefix.size() + kIndexBytes> bytes_{};
+};
+
+/// The state of the last fold.
+struct Base {
+  Index index;
+  bool has_journal = false;
+};
+
+rocksdb::ReadOptions reading(rocksdb::ReadTier tier) {
+  rocksdb::ReadOptions options;
+  options.read_tier = tier;
+  return options;
+}
+
+Result<Base> read_base(const OpenDatabase& database,
+                       rocksdb::ReadTier tier = rocksdb::kReadAllTier) {
+  std::string text;
+  const auto status = database.db->Get(reading(tier), database.own(), kAppliedKey, &text);
+  if (status.IsNotFound()) return Base();
+  if (auto found = result_of(status); !found) return std::move(found).error();
+  Base base{{}, text.ends_with(kJournalMark)};
+  if (base.has_journal) text.pop_back();
+  std::from_chars(text.data(), std::to_address(text.end()), base.index.value);
+  if (text == to_string(base.index)) return base;
+  return Error(
+      Errc::not_supported,
+      database.directory() + " was written by a newer version of raftkit; run that version");
+}
+
+std::unique_ptr<rocksdb::Iterator> rows_of(const OpenDatabase& database) {
+  return std::unique_ptr<rocksdb::Iterator>(database.db->NewIterator({}, database.own()));
+}
+
+bool is_in_journal(const rocksdb::Iterator& rows) {
+  return rows.Valid() && rows.key().starts_with(kJournalPrefix);
+}
+
+/// A failed read comes first, because it makes the rows look incomplete.
+Result<void> outcome_of(const rocksdb::Iterator& rows, const Result<void>& loaded) {
+  if (!rows.status().ok()) return result_of(rows.status());
+  if (!loaded && loaded.error() == Errc::corrupt_data)
+    return Error(Errc::damaged, loaded.error().message());
+  return loaded;
+}
+
+Error missing_journal(const OpenDatabase& database) {
+  return {Errc::corrupt_data, database.directory() + " has lost the journal of its sessions"};
+}
+
+}  // namespace
+
+// --- reading
+
+Result<Position> OwnRows::position_in(const OpenDatabase& database) {
+  const auto base = read_base(database);
+  if (!base) return base.error();
+  if (!base->has_journal) return Position{base->index};
+  const auto rows = rows_of(database);
+  rows->SeekForPrev(kAfterJournal);
+  if (is_in_journal(*rows)) return Position{JournalKey::index_of(rows->key()), false};
+  return outcome_of(*rows, missing_journal(database)).error();
+}
+
+/// RocksDB's iterators cannot leave the memtables out, so this asks for single rows.
+Result<Position> OwnRows::durable_in(const OpenDatabase& database,
+                                     std::span<const Position> candidates) {
+  const auto base = read_base(database, rocksdb::kPersistedTier);
+  if (!base) return base.error();
+  for (std::size_t left = candidates.size(); left > 0; --left) {
+    const Position candidate = candidates[left - 1];
+    if (candidate.index <= base->index) break;
+    std::string note;
+    const auto status = database.db->Get(reading(rocksdb::kPersistedTier),
+                                         database.own(),
+                                         JournalKey(candidate.index).slice(),
+                                         &note);
+    if (status.ok()) return Position{candidate.index, false};
+    if (!status.IsNotFound()) return result_of(status).error();
+  }
+  return Position{base->index};
+}
+
+Result<bool> OwnRows::files_end_at(const OpenDatabase& database, Index index) {
+  const auto base = read_base(database, rocksdb::kPersistedTier);
+  if (!base) return base.error();
+  return base->index == index && !base->has_journal;
+}
+
+Result<void> OwnRows::load(const OpenDatabase& database) {
+  const auto base = read_base(database);
+  if (!base) return base.error();
+  is_in_step_ = false;
+  const auto rows = rows_of(database);
+  rows->Seek(kSessionPrefix);
+  auto loaded = sessions_.load(base->index, [&]() -> StoredSessions::Next::result_type {
+    if (!rows->Valid()) return std::nullopt;
+    std::pair record(rows->key().ToString().substr(1), rows->value().ToString());
+    rows->Next();
+    return record;
+  });
+  position_ = {base->index};
+  journal_bytes_ = 0;
+  if (loaded && base->has_journal && rows->status().ok()) {
+    for (rows->Seek(kJournalPrefix); loaded && is_in_journal(*rows); rows->Next()) {
+      const Bytes note = Bytes::copy_of(rows->value().ToStringView());
+      position_ = {JournalKey::index_of(rows->key()), false};
+      journal_bytes_ += note.size() + kBytesPerRow;
+      if (!note.empty()) loaded = sessions_.repeat(position_.index, note);
+    }
+    if (position_.is_folded) loaded = missing_journal(database);
+    tell_clock();
+  }
+  loaded = outcome_of(*rows, loaded);
+  is_in_step_ = loaded.has_value();
+  return loaded;
+}
+
+// --- writing
+
+OwnRows::Applied OwnRows::apply(const Command& command,
+                                const sessions::StoredTable::CarryOut& carry_out) {
+  is_in_step_ = false;
+  return sessions_.apply(command, carry_out);
+}
+
+Result<Position> OwnRows::complete(const OpenDatabase& database,
+                                   rocksdb::WriteBatch& batch,
+                                   Index index,
+                                   std::optional<Applied> request) {
+  constexpr std::size_t large_answer_bytes = 1'024;
+  // A large answer would be written twice. RocksDB cannot delete a range beside a row cache.
+  const bool needs_no_journal = !request || request->answer.size() > large_answer_bytes ||
+                                database.settings().database.row_cache != nullptr;
+  if (position_.is_folded ? needs_no_journal : journal_bytes_ >= kMostJournalBytes)
+    return fold(database, batch, index);
+  const Bytes note = request ? sessions::StoredTable::note_of(*std::move(request)) : Bytes();
+  journal_bytes_ += note.size() + kBytesPerRow;
+  auto status = batch.Put(database.own(), JournalKey(index).slice(), note.view());
+  if (status.ok() && position_.is_folded)
+    status = batch.Put(database.own(), kAppliedKey, to_string(position_.index) + kJournalMark);
+  if (!status.ok()) return result_of(status).error();
+  return Position{index, false};
+}
+
+Result<Position> OwnRows::fold(const OpenDatabase& database,
+                               rocksdb::WriteBatch& batch,
+                               Index index) const {
+  auto status = batch.Put(database.own(), kAppliedKey, to_string(index));
+  if (status.ok() && !position_.is_folded)
+    status = batch.DeleteRange(database.own(), kJournalPrefix, kAfterJournal);
+  for (const auto& [key, value] : sessions_.changes()) {
+    if (!status.ok()) break;
+    status = value ? batch.Put(database.own(), kSessionPrefix + key, *value)
+                   : batch.Delete(database.own(), kSessionPrefix + key);
+  }
+  if (!status.ok()) return result_of(status).error();
+  return Position{index};
+}
+
+void OwnRows::on_written(Position position) {
+  position_ = position;
+  is_in_step_ = true;
+  if (!position.is_folded) return;
+  journal_bytes_ = 0;
+  sessions_.on_stored();
+}
+
+Result<void> OwnRows::renumber(const OpenDatabase& database, Index index) {
+  const auto found = position_in(database);
+  if (!found) return found.error();
+  if (*found == Position{index}) return {};
+  OwnRows rows(nullptr);
+  if (auto loaded = found->is_folded ? Result<void>() : rows.load(database); !loaded) return loaded;
+  rocksdb::WriteBatch batch;
+  if (const auto folded = rows.fold(database, batch, index); !folded) return folded.error();
+  // A session's ID is an index, so the new log would give out those of another cluster again.
+  if (found->index > index) {
+    const auto status = batch.DeleteRange(database.own(), kSessionPrefix, kAfterSessions);
+    if (!status.ok()) return result_of(status);
+  }
+  return database.write(batch);
+}
+
+}  // namespace raftkit::rocks
