@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <limits>
+#include <mutex>
 #include <random>
 #include <string>
 
@@ -114,8 +115,11 @@ Result<void> NodeOptions::validate() const {
 
 namespace runtime {
 
+/// Making a device asks the CPU for its features, which is slow in a virtual machine.
 std::uint64_t draw_number() {
-  std::random_device device;
+  static std::mutex mutex;  // guards the device
+  static std::random_device device;
+  const std::lock_guard lock(mutex);
   return (std::uint64_t{device()} << 32) | device();
 }
 

@@ -155,6 +155,10 @@ class InstallingSink final : public SnapshotSink {
 }  // namespace
 
 Result<FileSnapshots> FileSnapshots::open(Disk& disk, std::string directory) {
+  // A host opens this for each replica, and creating it again would cost a sync.
+  if (const auto names = disk.exists(directory) ? disk.list(directory) : Errc::not_found;
+      names && names->empty())
+    return FileSnapshots(disk, std::move(directory));
   if (auto removed = disk.remove_tree(directory); !removed) return std::move(removed).error();
   // On a full disk the state must still open. Each snapshot creates what is missing.
   if (auto made = disk.create_directories(directory); !made && made.error() != Errc::out_of_space)
