@@ -47,7 +47,9 @@ class LocalCalls::Held final : public detail::Call {
     done({is_begun_ ? Errc::commit_unknown : Errc::proposal_dropped});
   }
 
+  GroupId id;
   std::weak_ptr<runtime::Group> group;
+  std::uint64_t era = 0;
   Demand demand = Demand::any;
   std::uint64_t since = 0;
   Done done;
@@ -118,6 +120,7 @@ std::shared_ptr<LocalCalls::Held> LocalCalls::hold(runtime::Group& group,
   while (!held_.empty() && held_.front().expired())
     held_.pop_front();
   auto call = std::make_shared<Held>();
+  call->id = group.id();
   call->group = group.weak_from_this();
   call->demand = demand;
   call->since = site_.now();
@@ -191,42 +194,52 @@ void LocalCalls::propose(const Address& to,
   auto command = is_plain ? Bytes::copy_of(numbered->command.view())
                           : encode_session_request(request, clock->now());
   if (!command) return done({driver::code_of(command.error())});
-  const auto call = hold(*group, to.demand, std::move(done));
+  auto call = hold(*group, to.demand, std::move(done));
   call->caller = terms.call;
   call->is_plain = is_plain;
-  auto answer = site_.back_in_strand<error_code, ProposeResult>(
-      [this, id, call, era](error_code failed, const ProposeResult& applied) {
-        call->done({errc_of(failed),
-                    call->is_plain ? sessions::encode_answer(
-                                         {SessionStatus::applied, applied.index, applied.result})
-                                   : applied.result,
-                    applied.index,
-                    leader_of(id),
-                    false,
-                    era});
-      });
+  call->era = era;
   // A session can repeat a command whose receipt was dropped, also if no other replica is better.
   const int timeouts = to.demand == Demand::prompt ? 1 : 2;
-  auto start = [group,
-                call,
-                patience = group->ticks_in(terms.patience),
-                receipt = is_plain ? 0 : group->ticks_in(timeouts * site_.election_timeout()),
-                command = *command,
-                answer = std::move(answer)](const Result<std::uint32_t>& version) mutable {
-    if (!version) return answer(version.error().code(), {});
-    group->propose_on(
-        {{}, *version, call, patience, receipt}, std::move(command), std::move(answer));
-  };
-  if (!group->has_versions()) return start(0U);
+  driver::ProposalTerms given{{},
+                              terms.version.value_or(0),
+                              call,
+                              group->ticks_in(terms.patience),
+                              is_plain ? 0 : group->ticks_in(timeouts * site_.election_timeout())};
+  if (terms.version || !group->has_versions())
+    return group->propose_on(std::move(given), *std::move(command), answering(std::move(call)));
   // CommandVersions::of is the application's code, which the protocol's thread does not run.
   const auto version = std::make_shared<Result<std::uint32_t>>(Errc::invalid_argument);
   group->read_local(std::make_shared<runtime::StateRead>(
-      [group, version, command](const ReadPosition&) {
-        if (const auto told = group->version_of(*command)) *version = told;
-      },
-      [version, own = std::make_shared<decltype(start)>(std::move(start))](error_code failed) {
-        (*own)(failed ? Errc::proposal_dropped : *version);
+      [group, version, command](const ReadPosition&) { *version = group->version_of(*command); },
+      [group,
+       version,
+       command,
+       given,
+       answer =
+           std::make_shared<driver::ProposeHandler>(answering(call))](error_code failed) mutable {
+        if (failed || !*version)
+          return (*answer)(failed ? Errc::proposal_dropped : Errc::invalid_argument, {});
+        given.version = **version;
+        group->propose_on(given, *command, std::move(*answer));
       }));
+}
+
+/// The answer waits until the driver has returned, because the caller may propose again at once.
+driver::ProposeHandler LocalCalls::answering(std::shared_ptr<Held> call) {
+  return [this, host = site_.keep_alive(), call = std::move(call)](
+             error_code failed, driver::Proposed applied) mutable {
+    site_.in_strand([this, failed, call = std::move(call), applied = std::move(applied)]() mutable {
+      if (call->is_plain)
+        applied.result =
+            sessions::encode_answer({SessionStatus::applied, applied.index, applied.result});
+      call->done({errc_of(failed),
+                  std::move(applied.result),
+                  applied.index,
+                  leader_of(call->id),
+                  false,
+                  call->era});
+    });
+  };
 }
 
 void LocalCalls::query(const Address& to, const Bytes& query, Done done) {

@@ -46,6 +46,7 @@ class LocalCalls {
 
   [[nodiscard]] Outcome refusal_of(GroupId id) const;
   [[nodiscard]] std::shared_ptr<Held> hold(runtime::Group& group, Demand demand, Done done);
+  [[nodiscard]] driver::ProposeHandler answering(std::shared_ptr<Held> call);
   [[nodiscard]] bool should_give_back(Held& call) const;
 
   Site& site_;

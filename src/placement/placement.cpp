@@ -246,10 +246,15 @@ void Placement::propose(GroupId group,
                         Bytes command,
                         const SessionClientOptions& options,
                         runtime::SessionRoute::Done done) {
-  site_.in_strand(
-      [this, group, command = std::move(command), options, done = std::move(done)]() mutable {
-        router_.propose(group, command, options, std::move(done));
-      });
+  const auto version = site_.version_of(group, command);
+  site_.in_strand([this,
+                   group,
+                   command = std::move(command),
+                   version,
+                   options,
+                   done = std::move(done)]() mutable {
+    router_.propose(group, command, version, options, std::move(done));
+  });
 }
 
 void Placement::query(GroupId group, Bytes query, Router::QueryLimits limits, Router::Answer done) {

@@ -20,13 +20,16 @@ class Router::Route final : public SessionRoute {
         group_(group),
         owner_(owner) {}
 
-  [[nodiscard]] Result<std::uint32_t> version_of(const SessionRequest& /*request*/) const override {
-    return 0U;  // The replica's host asks for it.
-  }
-  void propose(const SessionRequest& request, const Terms& terms, Done done) override {
+  void propose(const boost::asio::any_io_executor& strand,
+               const SessionRequest& request,
+               const Terms& terms,
+               OnOutcome on_outcome) override {
     const auto router = router_.lock();
-    if (router == nullptr || router->is_closed_) return done(Errc::stopped, {});
-    router->send(group_, owner_, request, terms, std::move(done));
+    if (router == nullptr || router->is_closed_)
+      return Done(std::move(on_outcome), strand)(Errc::stopped, {});
+    const bool was_sending = std::exchange(router->is_sending_, true);
+    router->send(group_, owner_, request, terms, std::move(on_outcome));
+    router->is_sending_ = was_sending;
   }
   [[nodiscard]] std::chrono::steady_clock::time_point now() const override {
     const auto router = router_.lock();
@@ -193,6 +196,7 @@ bool Router::has_calls() const {
 
 void Router::propose(GroupId group,
                      const Bytes& command,
+                     std::optional<std::uint32_t> version,
                      const SessionClientOptions& options,
                      SessionRoute::Done done) {
   auto admitted = admit(group, command);
@@ -204,7 +208,7 @@ void Router::propose(GroupId group,
     session = std::make_shared<runtime::SessionCommands>(
         std::make_shared<runtime::SessionLink>(link), options, SessionId{0}, room_);
   }
-  session->propose(*std::move(admitted), std::move(done));
+  session->propose(*std::move(admitted), version, std::move(done));
 }
 
 void Router::forward(GroupId group,
@@ -216,10 +220,8 @@ void Router::forward(GroupId group,
   if (!admitted) return done(admitted.error().code(), {});
   const auto link = std::make_shared<runtime::SessionLink>(runtime::SessionLink{
       site_.executor(), site_.strand(), std::make_shared<Route>(*this, group, Owner::client)});
-  runtime::SessionAttempts attempts{[request = std::move(request)] { return request; },
-                                    link->route->now() + retry_for,
-                                    0,
-                                    done.call()};
+  runtime::SessionAttempts attempts{
+      std::move(request), link->route->now() + retry_for, std::nullopt, done.call()};
   auto answered = [counted = *std::move(admitted), done = std::move(done)](
                       error_code failed, const SessionAnswer& answer) mutable {
     if (answer.index.value == kNoSession.value) return done(Errc::invalid_argument, {});
@@ -242,17 +244,24 @@ std::optional<std::uint64_t> Router::era_of(GroupId group, const SessionCommand*
   return found == eras.end() ? std::nullopt : std::optional(found->second);
 }
 
+/// A session may send again at once, so it must not hear of an outcome inside send(), or while the
+/// calls of a replica or a host are being failed.
+void Router::report(SessionRoute::OnOutcome done, error_code failed, ProposeResult result) {
+  if (!failed && !is_sending_) return done({}, result);
+  SessionRoute::Done(std::move(done), site_.strand())(failed, std::move(result));
+}
+
 void Router::send(GroupId group,
                   Owner owner,
                   const SessionRequest& request,
                   const SessionRoute::Terms& terms,
-                  SessionRoute::Done done) {
+                  SessionRoute::OnOutcome done) {
   // The stop waits only for what is under way, so a new command would end as commit_unknown.
-  if (site_.is_stopping() && !terms.is_repetition) return done(Errc::stopped, {});
+  if (site_.is_stopping() && !terms.is_repetition) return report(std::move(done), Errc::stopped);
   // A host that has just started admits a call before it knows the groups.
-  if (site_.is_informed() && is_unknown(group)) return done(Errc::not_found, {});
+  if (site_.is_informed() && is_unknown(group)) return report(std::move(done), Errc::not_found);
   const auto [host, demand] = pick(group);
-  if (host == NodeId{0}) return done(Errc::no_leader, {});
+  if (host == NodeId{0}) return report(std::move(done), Errc::no_leader);
   const auto* numbered = std::get_if<SessionCommand>(&request);
   // The changes of the list may be applied twice.
   const bool may_repeat = group == kHostListGroup ||
@@ -264,10 +273,14 @@ void Router::send(GroupId group,
                       const Outcome& outcome) mutable {
     learn(group, host, outcome);
     if (opens) note_session(group, outcome);
-    if (outcome.error == Errc{}) return done({}, {outcome.index, outcome.result});
-    if (outcome.error == Errc::commit_unknown && !may_repeat)
-      return done({}, {{}, sessions::encode_answer({SessionStatus::stale, {}, {}})});
-    done(outcome.error == Errc::stopped ? Errc::proposal_dropped : outcome.error, {});
+    if (outcome.error == Errc{})
+      return report(std::move(done), {}, {outcome.index, outcome.result});
+    if (outcome.error == Errc::commit_unknown && !may_repeat) {
+      const Bytes stale = sessions::encode_answer({SessionStatus::stale, {}, {}});
+      return SessionRoute::Done(std::move(done), site_.strand())({}, {{}, stale});
+    }
+    report(std::move(done),
+           outcome.error == Errc::stopped ? Errc::proposal_dropped : outcome.error);
   };
   if (host == site_.id())
     return local_.propose({group, demand, era}, request, terms, std::move(answered));

@@ -30,6 +30,7 @@ class Router {
 
   void propose(GroupId group,
                const Bytes& command,
+               std::optional<std::uint32_t> version,
                const SessionClientOptions& options,
                runtime::SessionRoute::Done done);
   /// Takes a request of a session that a client in another process keeps.
@@ -74,7 +75,8 @@ class Router {
             Owner owner,
             const SessionRequest& request,
             const runtime::SessionRoute::Terms& terms,
-            runtime::SessionRoute::Done done);
+            runtime::SessionRoute::OnOutcome done);
+  void report(runtime::SessionRoute::OnOutcome done, error_code failed, ProposeResult result = {});
   struct Deadlines {
     std::uint64_t attempts = 0;
     std::uint64_t answer = 0;
@@ -97,6 +99,7 @@ class Router {
   // admit() is the only bound.
   std::shared_ptr<runtime::WaitingRoom> room_ =
       std::make_shared<runtime::WaitingRoom>(std::numeric_limits<std::size_t>::max());
+  bool is_sending_ = false;
   bool is_closed_ = false;
 };
 

@@ -105,6 +105,8 @@ class Site {
   [[nodiscard]] boost::asio::any_io_executor strand() const { return engine_.strand(); }
   /// Returns an owner of the host, and so of the placement.
   [[nodiscard]] std::shared_ptr<void> keep_alive() const { return manager_.shared_from_this(); }
+  /// Returns the version of a command, if a replica here can tell. It runs the application's code.
+  [[nodiscard]] std::optional<std::uint32_t> version_of(GroupId group, const Bytes& command) const;
   void in_strand(runtime::Engine::Work work) { manager_.in_strand(std::move(work)); }
   template <class... Values, class Handler>
   [[nodiscard]] detail::Completion<Values...> back_in_strand(Handler handler) {

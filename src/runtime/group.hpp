@@ -102,10 +102,11 @@ class Group final : private hub::ReplicaPorts,
   void propose(Bytes command,
                detail::Completion<error_code, ProposeResult> done,
                std::optional<Term> only_in = {});
-  /// Unlike propose(), it runs no code of the application.
-  void propose_on(driver::ProposalTerms terms,
-                  Bytes command,
-                  detail::Completion<error_code, ProposeResult> done);
+  /// Unlike propose(), it runs no code of the application. `handler` may run inside this call or
+  /// inside the driver, so it must only pass the outcome on.
+  void propose_on(driver::ProposalTerms terms, Bytes command, driver::ProposeHandler handler);
+  [[nodiscard]] static driver::ProposeHandler completing(
+      detail::Completion<error_code, ProposeResult> done);
   [[nodiscard]] bool has_versions() const { return static_cast<bool>(versions_.of); }
   [[nodiscard]] std::uint32_t ticks_in(std::chrono::milliseconds time) const {
     return static_cast<std::uint32_t>(time / engine_->options().heartbeat_interval);

@@ -56,21 +56,22 @@ void Group::propose(Bytes command,
       command.empty() || command.size() > max_command_bytes_ ? 0U : version_of(command);
   if (!version) return done(Errc::invalid_argument, {});
   driver::ProposalTerms terms{only_in, *version, done.call()};
-  propose_on(std::move(terms), std::move(command), std::move(done));
+  propose_on(std::move(terms), std::move(command), completing(std::move(done)));
 }
 
-void Group::propose_on(driver::ProposalTerms terms,
-                       Bytes command,
-                       detail::Completion<error_code, ProposeResult> done) {
-  if (command.empty()) return done(Errc::invalid_argument, {});
-  if (command.size() > max_command_bytes_) return done(Errc::command_too_large, {});
-  ask([command = std::move(command), done = std::move(done), terms = std::move(terms)](
+void Group::propose_on(driver::ProposalTerms terms, Bytes command, driver::ProposeHandler handler) {
+  if (command.empty()) return handler(Errc::invalid_argument, {});
+  if (command.size() > max_command_bytes_) return handler(Errc::command_too_large, {});
+  ask([command = std::move(command), handler = std::move(handler), terms = std::move(terms)](
           driver::Driver& own) mutable {
-    auto handler = [done = std::move(done)](error_code code, driver::Proposed proposed) mutable {
-      done(code, {proposed.index, std::move(proposed.result)});
-    };
     own.propose(std::move(command), std::move(handler), terms);
   });
+}
+
+driver::ProposeHandler Group::completing(detail::Completion<error_code, ProposeResult> done) {
+  return [done = std::move(done)](error_code code, driver::Proposed proposed) mutable {
+    done(code, {proposed.index, std::move(proposed.result)});
+  };
 }
 
 void Group::request(NodeId to, Bytes request, detail::Completion<error_code, Bytes> done) {

@@ -19,17 +19,19 @@ class Attempts : public std::enable_shared_from_this<Attempts> {
 
   void start() {
     began_at_ = link_->route->now();
-    SessionRoute::Done done(
-        [self = shared_from_this()](error_code code, const ProposeResult& result) {
-          self->on_outcome(code, result);
-        },
-        link_->strand);
+    if (plan_.first_unanswered != nullptr)
+      std::get<SessionCommand>(plan_.request).first_unanswered = *plan_.first_unanswered;
     const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(
         std::max(plan_.give_up_at, began_at_) - began_at_);
     // The driver must not take back a call of which an earlier copy may be applied.
     const detail::CallPtr call = plan_.may_be_applied ? nullptr : plan_.call;
     link_->route->propose(
-        plan_.make(), {plan_.version, left, call, plan_.may_be_applied}, std::move(done));
+        link_->strand,
+        plan_.request,
+        {plan_.version, left, call, plan_.may_be_applied},
+        [self = shared_from_this()](error_code code, const ProposeResult& result) {
+          self->on_outcome(code, result);
+        });
   }
 
  private:
@@ -106,14 +108,18 @@ Result<std::uint32_t> LocalRoute::version_of(const SessionRequest& request) cons
   return encoded ? group->version_of(*encoded) : encoded.error();
 }
 
-void LocalRoute::propose(const SessionRequest& request, const Terms& terms, Done done) {
+void LocalRoute::propose(const boost::asio::any_io_executor& strand,
+                         const SessionRequest& request,
+                         const Terms& terms,
+                         OnOutcome on_outcome) {
+  Done done(std::move(on_outcome), strand);
   const auto group = group_.lock();
   if (group == nullptr) return done(Errc::stopped, {});
   auto encoded = encode_session_request(request, clock_->now());
   if (!encoded) return done(encoded.error().code(), {});
-  group->propose_on({{}, terms.version, terms.call, group->ticks_in(terms.patience)},
+  group->propose_on({{}, terms.version.value_or(0), terms.call, group->ticks_in(terms.patience)},
                     *std::move(encoded),
-                    std::move(done));
+                    Group::completing(std::move(done)));
 }
 
 void attempt(std::shared_ptr<SessionLink> link, SessionAttempts attempts, SessionDone done) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "raftkit/detail/completion.hpp"
 #include "raftkit/sessions.hpp"
@@ -22,17 +23,20 @@ class SessionRoute : public base::Interface {
  public:
   /// driver::ProposalTerms explains the fields.
   struct Terms {
-    std::uint32_t version = 0;
+    std::optional<std::uint32_t> version = {};  ///< If it is empty, the replica's host finds it.
     std::chrono::milliseconds patience{0};
     detail::CallPtr call = {};
     bool is_repetition = false;  ///< An earlier copy may be applied.
   };
   using Done = detail::Completion<error_code, ProposeResult>;
+  using OnOutcome = base::UniqueFunction<void(error_code, const ProposeResult&)>;
 
-  /// Asks the application for the version of a request, so only its own threads call this.
-  [[nodiscard]] virtual Result<std::uint32_t> version_of(const SessionRequest& request) const = 0;
-  /// Stamps and proposes one copy. The errors are those of Node::async_propose().
-  virtual void propose(const SessionRequest& request, const Terms& terms, Done done) = 0;
+  /// Stamps and proposes one copy. `on_outcome` runs on `strand`, and never inside this call. The
+  /// errors are those of Node::async_propose().
+  virtual void propose(const boost::asio::any_io_executor& strand,
+                       const SessionRequest& request,
+                       const Terms& terms,
+                       OnOutcome on_outcome) = 0;
   /// A simulation has a clock of its own.
   [[nodiscard]] virtual std::chrono::steady_clock::time_point now() const {
     return std::chrono::steady_clock::now();
@@ -49,8 +53,12 @@ class LocalRoute final : public SessionRoute {
   LocalRoute(std::weak_ptr<Group> group, std::shared_ptr<ClusterClock> clock)
       : group_(std::move(group)), clock_(std::move(clock)) {}
 
-  [[nodiscard]] Result<std::uint32_t> version_of(const SessionRequest& request) const override;
-  void propose(const SessionRequest& request, const Terms& terms, Done done) override;
+  /// Asks the application for the version of a request, so only its own threads call this.
+  [[nodiscard]] Result<std::uint32_t> version_of(const SessionRequest& request) const;
+  void propose(const boost::asio::any_io_executor& strand,
+               const SessionRequest& request,
+               const Terms& terms,
+               OnOutcome on_outcome) override;
 
  private:
   std::weak_ptr<Group> group_;
@@ -69,12 +77,13 @@ struct SessionLink {
 inline constexpr std::chrono::milliseconds kLongestSessionPause{500};
 
 struct SessionAttempts {
-  /// It is called for each attempt, because more answers may have arrived meanwhile.
-  std::function<SessionRequest()> make;
+  SessionRequest request;
   std::chrono::steady_clock::time_point give_up_at = {};
-  std::uint32_t version = 0;
+  std::optional<std::uint32_t> version = 0;
   detail::CallPtr call = {};
   bool may_be_applied = false;  ///< An earlier copy has got no answer.
+  /// If set, each copy of a command takes its value, because more answers may have arrived.
+  const std::uint64_t* first_unanswered = nullptr;
 };
 
 /// With an error, the answer is the one that has caused it, if there was any.

@@ -30,6 +30,11 @@ std::shared_ptr<runtime::SessionLink> link_to(const boost::asio::any_io_executor
                            std::make_shared<runtime::LocalRoute>(group, std::move(clock))});
 }
 
+/// `link` is a result of link_to().
+Result<std::uint32_t> version_of(const runtime::SessionLink& link, const SessionRequest& request) {
+  return dynamic_cast<const runtime::LocalRoute&>(*link.route).version_of(request);
+}
+
 }  // namespace
 
 Result<void> SessionClientOptions::validate() const {
@@ -70,7 +75,7 @@ boost::asio::any_io_executor Session::executor_of(const Node& node) {
 }
 
 boost::asio::any_io_executor Session::executor_of(const std::shared_ptr<Impl>& impl) {
-  return impl->executor();
+  return impl->link().executor;
 }
 
 void Session::open(Node& node,
@@ -80,17 +85,16 @@ void Session::open(Node& node,
   if (clock == nullptr) return done(Errc::invalid_argument, Session());
   if (auto fits = options.validate(); !fits) return done(fits.error().code(), Session());
   const auto link = link_to(node.executor(), node.impl_, std::move(clock));
-  runtime::attempt(
-      link,
-      {[session = options.session]() -> SessionRequest { return OpenSession{session}; },
-       steady_clock::now() + options.retry_for},
-      [link, options, done = std::move(done)](error_code code,
-                                              const SessionAnswer& answer) mutable {
-        if (code) return done(code, Session());
-        auto impl = std::make_shared<Impl>(link, options, SessionId{answer.index.value});
-        impl->arm_keep_alive();
-        done({}, Session(std::move(impl)));
-      });
+  runtime::attempt(link,
+                   {OpenSession{options.session}, steady_clock::now() + options.retry_for},
+                   [link, options, done = std::move(done)](error_code code,
+                                                           const SessionAnswer& answer) mutable {
+                     if (code) return done(code, Session());
+                     auto impl =
+                         std::make_shared<Impl>(link, options, SessionId{answer.index.value});
+                     impl->arm_keep_alive();
+                     done({}, Session(std::move(impl)));
+                   });
 }
 
 void Session::forward(Node& node,
@@ -99,10 +103,9 @@ void Session::forward(Node& node,
                       detail::Completion<error_code, ProposeResult> done) {
   if (node.impl_->is_witness()) return done(Errc::is_witness, {});
   const auto link = link_to(node.executor(), node.impl_, std::move(clock));
-  const auto version = link->route->version_of(request);
+  const auto version = version_of(*link, request);
   if (!version) return done(version.error().code(), {});
-  runtime::SessionAttempts once{
-      [request = std::move(request)] { return request; }, {}, *version, done.call()};
+  runtime::SessionAttempts once{std::move(request), {}, *version, done.call()};
   runtime::attempt(link,
                    std::move(once),
                    [done = std::move(done)](error_code code, const SessionAnswer& given) mutable {
@@ -113,7 +116,13 @@ void Session::forward(Node& node,
 void Session::propose(const std::shared_ptr<Impl>& impl,
                       Bytes command,
                       detail::Completion<error_code, ProposeResult> done) {
-  impl->propose(std::move(command), std::move(done));
+  const auto version = version_of(impl->link(), PlainCommand{command});
+  if (!version) return done(Errc::invalid_argument, {});
+  boost::asio::post(
+      impl->link().strand,
+      [impl, command = std::move(command), version = *version, done = std::move(done)]() mutable {
+        impl->propose(std::move(command), version, std::move(done));
+      });
 }
 
 void Session::close(const std::shared_ptr<Impl>& impl, detail::Completion<error_code> done) {

@@ -37,19 +37,15 @@ SessionCommands::SessionCommands(std::shared_ptr<SessionLink> link,
 
 // --- waiting
 
-void SessionCommands::propose(Bytes command, SessionRoute::Done done) {
-  const auto version = link_->route->version_of(PlainCommand{command});
-  if (!version || command.empty()) return done(Errc::invalid_argument, {});
-  Request request{std::move(command), *version, std::move(done), now() + options_.retry_for};
-  boost::asio::post(link_->strand,
-                    [self = shared_from_this(), request = std::move(request)]() mutable {
-                      // A session that expired under a command would leave its outcome unknown.
-                      if (self->opens_itself() &&
-                          self->now() > self->link_->last_use + self->options_.session.timeout / 2)
-                        self->open_.reset();
-                      self->admit(std::move(request));
-                      self->send_waiting();
-                    });
+void SessionCommands::propose(Bytes command,
+                              std::optional<std::uint32_t> version,
+                              SessionRoute::Done done) {
+  if (command.empty()) return done(Errc::invalid_argument, {});
+  const Clock::time_point began = now();
+  // A session that expired under a command would leave its outcome unknown.
+  if (opens_itself() && began > link_->last_use + options_.session.timeout / 2) open_.reset();
+  admit({std::move(command), version, std::move(done), began + options_.retry_for});
+  send_waiting();
 }
 
 void SessionCommands::admit(Request request) {
@@ -62,7 +58,7 @@ void SessionCommands::admit(Request request) {
 
 bool SessionCommands::is_full() {
   const std::size_t window = options_.session.max_unanswered;
-  const std::size_t sent = open_ == nullptr ? 0 : open_->next - open_->first_unanswered();
+  const std::size_t sent = open_ == nullptr ? 0 : open_->are_answered.size();
   // Calls that have timed out must not keep others out.
   if (sent + waiting_.size() == window)
     std::erase_if(waiting_, [](const Request& each) { return has_ended(each.done); });
@@ -74,7 +70,7 @@ bool SessionCommands::has_room(const Numbers& numbers,
                                std::uint64_t sequence,
                                const Request& request) const {
   constexpr std::size_t most_command_bytes = std::size_t{32} << 20;
-  const std::uint64_t ahead = sequence - numbers.first_unanswered();
+  const std::uint64_t ahead = sequence - numbers.first_unanswered;
   return ahead == 0 || (ahead < options_.session.max_unanswered &&
                         ahead * answer_bytes_ < options_.session.max_answer_bytes &&
                         ahead * request.command.size() < most_command_bytes);
@@ -89,6 +85,12 @@ SessionCommands::Request SessionCommands::take_waiting() {
 
 // --- sending
 
+void SessionCommands::Numbers::on_answer(std::uint64_t sequence) {
+  are_answered[sequence - first_unanswered] = true;
+  for (; !are_answered.empty() && are_answered.front(); ++first_unanswered)
+    are_answered.pop_front();
+}
+
 void SessionCommands::send_waiting() {
   while (!waiting_.empty()) {
     if (is_over_ || has_ended(waiting_.front().done)) {
@@ -96,9 +98,9 @@ void SessionCommands::send_waiting() {
       continue;
     }
     if (open_ == nullptr) return open();
-    if (!open_->refused.empty() || !has_room(*open_, open_->next, waiting_.front())) return;
-    const std::uint64_t sequence = open_->next++;
-    open_->unanswered.insert(open_->unanswered.end(), sequence);
+    if (!open_->refused.empty() || !has_room(*open_, open_->next(), waiting_.front())) return;
+    const std::uint64_t sequence = open_->next();
+    open_->are_answered.push_back(false);
     send(open_, sequence, take_waiting());
   }
 }
@@ -106,23 +108,20 @@ void SessionCommands::send_waiting() {
 void SessionCommands::send_refused(const NumbersPtr& numbers) {
   for (auto& refused = numbers->refused; !refused.empty(); refused.erase(refused.begin())) {
     auto& [sequence, request] = *refused.begin();
-    if (request.sent_behind == numbers->first_unanswered() ||
-        !has_room(*numbers, sequence, request))
+    if (request.sent_behind == numbers->first_unanswered || !has_room(*numbers, sequence, request))
       return;
     send(numbers, sequence, std::move(request));
   }
 }
 
 void SessionCommands::send(const NumbersPtr& numbers, std::uint64_t sequence, Request request) {
-  request.sent_behind = numbers->first_unanswered();
-  SessionAttempts attempts{
-      [numbers, sequence, command = request.command]() -> SessionRequest {
-        return SessionCommand{numbers->id, sequence, numbers->first_unanswered(), command};
-      },
-      request.give_up_at,
-      request.version,
-      request.done.call(),
-      request.may_be_applied};
+  request.sent_behind = numbers->first_unanswered;
+  SessionAttempts attempts{SessionCommand{numbers->id, sequence, 0, request.command},
+                           request.give_up_at,
+                           request.version,
+                           request.done.call(),
+                           request.may_be_applied,
+                           &numbers->first_unanswered};
   attempt(link_,
           std::move(attempts),
           [self = shared_from_this(), numbers, sequence, request = std::move(request)](
@@ -134,7 +133,7 @@ void SessionCommands::send(const NumbersPtr& numbers, std::uint64_t sequence, Re
               request.may_be_applied = code == Errc::commit_unknown;
               numbers->refused.emplace(sequence, std::move(request));
             } else {
-              numbers->unanswered.erase(sequence);
+              numbers->on_answer(sequence);
               self->settle(numbers, std::move(request), code, answer);
             }
             self->send_refused(numbers);
@@ -167,8 +166,7 @@ void SessionCommands::open() {
   if (std::exchange(is_opening_, true)) return;
   const Clock::time_point give_up_at = now() + options_.retry_for;
   attempt(link_,
-          {[session = options_.session]() -> SessionRequest { return OpenSession{session}; },
-           give_up_at},
+          {OpenSession{options_.session}, give_up_at},
           [self = shared_from_this(), give_up_at](error_code code, const SessionAnswer& answer) {
             self->is_opening_ = false;
             if (code == Errc::commit_unknown)
@@ -194,8 +192,7 @@ void SessionCommands::close(detail::Completion<error_code> done) {
     if (self->open_ == nullptr) return done({});
     attempt(
         self->link_,
-        {[id = self->open_->id]() -> SessionRequest { return CloseSession{id}; },
-         self->now() + self->options_.retry_for},
+        {CloseSession{self->open_->id}, self->now() + self->options_.retry_for},
         [done = std::move(done)](error_code code, const SessionAnswer&) mutable { done(code); });
   });
 }
@@ -212,9 +209,9 @@ void SessionCommands::arm_keep_alive(Clock::time_point earliest) {
 void SessionCommands::keep_alive() {
   const std::chrono::milliseconds timeout = options_.session.timeout;
   if (now() < link_->last_use + timeout / 3) return arm_keep_alive();
-  const KeepSessionAlive request{id_, open_->first_unanswered()};
+  const KeepSessionAlive request{id_, open_->first_unanswered};
   attempt(link_,
-          {[request]() -> SessionRequest { return request; }, now() + timeout / 3},
+          {request, now() + timeout / 3},
           [weak = weak_from_this(), timeout](error_code code, const SessionAnswer& answer) {
             const auto self = weak.lock();
             if (self == nullptr) return;

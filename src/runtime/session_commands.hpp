@@ -7,7 +7,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 
 #include "runtime/session_attempts.hpp"
 
@@ -41,10 +40,10 @@ class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
 
   // Any thread may make these calls.
   [[nodiscard]] SessionId id() const { return id_; }
-  [[nodiscard]] const boost::asio::any_io_executor& executor() const { return link_->executor; }
-  void propose(Bytes command, SessionRoute::Done done);
+  [[nodiscard]] const SessionLink& link() const { return *link_; }
   void close(detail::Completion<error_code> done);
 
+  void propose(Bytes command, std::optional<std::uint32_t> version, SessionRoute::Done done);
   /// Sends a keep-alive when a third of the timeout has passed without use, but not before
   /// `earliest`.
   void arm_keep_alive(std::chrono::steady_clock::time_point earliest = {});
@@ -54,7 +53,7 @@ class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
 
   struct Request {
     Bytes command;
-    std::uint32_t version = 0;
+    std::optional<std::uint32_t> version;
     SessionRoute::Done done;
     Clock::time_point give_up_at;
     bool is_repeated = false;  // in a second session
@@ -65,13 +64,12 @@ class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
   /// The sequence numbers of one session on the members.
   struct Numbers {
     SessionId id;
-    std::uint64_t next = 1;
-    std::set<std::uint64_t> unanswered = {};
+    std::uint64_t first_unanswered = 1;
+    std::deque<bool> are_answered = {};             // from first_unanswered on
     std::map<std::uint64_t, Request> refused = {};  // They wait for the answer to an older one.
 
-    [[nodiscard]] std::uint64_t first_unanswered() const {
-      return unanswered.empty() ? next : *unanswered.begin();
-    }
+    [[nodiscard]] std::uint64_t next() const { return first_unanswered + are_answered.size(); }
+    void on_answer(std::uint64_t sequence);
   };
   using NumbersPtr = std::shared_ptr<Numbers>;
 

@@ -36,6 +36,7 @@ class RunningService::Thread {
   ~Thread() { finish(); }
 
   [[nodiscard]] boost::asio::any_io_executor executor() { return io_.get_executor(); }
+  [[nodiscard]] boost::asio::io_context& context() { return io_; }
   [[nodiscard]] bool is_current() { return io_.get_executor().running_in_this_thread(); }
 
   /// Runs the handlers that have been posted, and ends the thread.
@@ -185,9 +186,8 @@ int RunningService::run_with_input(const std::function<void(std::istream&)>& rea
 
 void RunningService::stop() {
   leader_work_.request_stop();
-  std::unique_lock lock(mutex_);
   is_stopping_ = true;
-  lock.unlock();
+  own_use_.reset();
   const detail::Awaited<void> stopped;
   if (host_) host_->host().async_stop(stopped);
   if (member_) member_->node().async_stop(stopped);
@@ -199,8 +199,8 @@ void RunningService::stop() {
   }
 
   leader_work_.join();
-  lock.lock();
-  is_unused_.wait(lock, [this] { return uses_ == 0; });
+  static_cast<void>(is_unused_.wait({}));
+  std::unique_lock lock(mutex_);
   sessions_.clear();
   lock.unlock();
 
@@ -221,15 +221,7 @@ void RunningService::stop() {
 }
 
 RunningService::Use RunningService::use() {
-  {
-    const std::lock_guard lock(mutex_);
-    if (is_stopping_) return nullptr;
-    ++uses_;
-  }
-  return {this, [](RunningService* self) {
-            const std::lock_guard lock(self->mutex_);
-            if (--self->uses_ == 0) self->is_unused_.notify_one();
-          }};
+  return is_stopping_ ? nullptr : uses_.lock();
 }
 
 const char* RunningService::forbids_waiting(std::optional<GroupId> group) const {
@@ -263,8 +255,8 @@ std::shared_ptr<Session> RunningService::session(GroupId group, const std::share
   return own.session;
 }
 
-void RunningService::call_back(base::UniqueFunction<void()> callback) {
-  boost::asio::post(callbacks_->executor(), std::move(callback));
+boost::asio::io_context& RunningService::context_of_callbacks() {
+  return callbacks_->context();
 }
 
 }  // namespace raftkit::assembly

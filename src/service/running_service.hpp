@@ -1,7 +1,7 @@
 // The threads of a Service, and the order in which its parts end.
 #pragma once
 
-#include <condition_variable>
+#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <map>
@@ -11,12 +11,12 @@
 #include <utility>
 
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/post.hpp>
 
 #include "raftkit/launch_host.hpp"
 #include "raftkit/service.hpp"
 #include "raftkit/session_client.hpp"
 
-#include "base/unique_function.hpp"
 #include "service/leader_work.hpp"
 
 namespace raftkit::assembly {
@@ -54,7 +54,10 @@ class RunningService : public std::enable_shared_from_this<RunningService> {
   [[nodiscard]] std::shared_ptr<Node> find(GroupId group) const;
   /// `node` is a result of find(). Returns null if its state machine has no sessions.
   [[nodiscard]] std::shared_ptr<Session> session(GroupId group, const std::shared_ptr<Node>& node);
-  void call_back(base::UniqueFunction<void()> callback);
+  template <class Callback>
+  void call_back(Callback callback) {
+    boost::asio::post(context_of_callbacks(), std::move(callback));
+  }
 
  private:
   class Thread;
@@ -63,6 +66,7 @@ class RunningService : public std::enable_shared_from_this<RunningService> {
     std::shared_ptr<Session> session;
   };
 
+  [[nodiscard]] boost::asio::io_context& context_of_callbacks();
   /// Makes NodeOptions::answer run on its own thread.
   void move_answer(NodeOptions& options);
   void report_failure(const Error& error);
@@ -84,10 +88,12 @@ class RunningService : public std::enable_shared_from_this<RunningService> {
   LeaderWork leader_work_;
   Subscription leadership_;
 
+  detail::Awaited<void> is_unused_;
+  Use own_use_{this, [is_unused = is_unused_](RunningService*) { is_unused(Result<void>()); }};
+  const std::weak_ptr<void> uses_ = own_use_;
+  std::atomic<bool> is_stopping_ = false;
+
   std::mutex mutex_;  // guards the members below
-  std::condition_variable is_unused_;
-  std::size_t uses_ = 0;
-  bool is_stopping_ = false;
   std::map<GroupId, OwnSession> sessions_;
   std::size_t prune_at_ = 0;  // the number of sessions at which those of ended replicas are dropped
 };

@@ -14,23 +14,39 @@ Error not_placed() {
 }
 
 /// Adds what the cluster waits for to an error without a message.
+Error explain(placement::Placement& cluster, GroupId group, const Error& error) {
+  if (!error.detail().empty()) return error;
+  std::string text = "group " + std::to_string(group.value) + ": " +
+                     (error == Errc::not_found ? "the cluster has no such group" : error.message());
+  if (const auto waiting = cluster.status().waiting; !waiting.empty())
+    text += "; " + waiting.front();
+  return {error.code(), text};
+}
+
+/// The completion handler of a routed call. It only wakes the caller, or posts the callback.
 template <class T>
-assembly::Answering<T> explaining(assembly::RunningService& service,
-                                  assembly::RunningService::Use use,
-                                  GroupId group,
-                                  detail::Answer<T> answer) {
-  answer.give = [&service, group, give = std::move(answer.give)](Result<T> result) {
-    const auto alive = result || !result.error().detail().empty() ? nullptr : service.use();
-    if (alive == nullptr) return give(std::move(result));
-    const Error& error = result.error();
-    std::string text =
-        "group " + std::to_string(group.value) + ": " +
-        (error == Errc::not_found ? "the cluster has no such group" : error.message());
-    if (const auto waiting = service.cluster()->status().waiting; !waiting.empty())
-      text += "; " + waiting.front();
-    give(Error(error.code(), text));
-  };
-  return {&service, {std::move(use), nullptr}, std::move(answer)};
+struct Routed {
+  void operator()(error_code failed, T value) {
+    (*this)(failed ? Result<T>(Error(failed)) : Result<T>(std::move(value)));
+  }
+  void operator()(Result<T> result) {
+    if (!result) result = explain(*inner.service->cluster(), group, result.error());
+    inner(std::move(result));
+  }
+
+  GroupId group;
+  assembly::Answering<T> inner;
+};
+
+template <class T>
+auto routed(assembly::RunningService& service,
+            assembly::RunningService::Use use,
+            GroupId group,
+            detail::Answer<T> answer,
+            const CallLimits& limits) {
+  return with_limits(
+      limits,
+      detail::AtOnce<Routed<T>>{{group, {&service, {std::move(use), nullptr}, std::move(answer)}}});
 }
 
 /// Calls `start` with the group's replica here, and with the completion of a query.
@@ -81,7 +97,7 @@ bool assembly::maybe_route(RunningService& service,
   cluster->propose(group,
                    command,
                    service.session_options(),
-                   {with_limits(limits, explaining(service, use, group, std::move(answer))),
+                   {routed(service, use, group, std::move(answer), limits),
                     cluster->executor(),
                     detail::Effect::write});
   return true;
@@ -98,7 +114,7 @@ bool assembly::maybe_route(RunningService& service,
   cluster->forward(group,
                    request,
                    service.session_options().retry_for,
-                   {with_limits(limits, explaining(service, use, group, std::move(answer))),
+                   {routed(service, use, group, std::move(answer), limits),
                     cluster->executor(),
                     detail::Effect::write});
   return true;
@@ -113,7 +129,7 @@ void Replica::start_query(detail::Answer<Bytes> answer,
         group_,
         std::move(question),
         {service_->session_options().retry_for, limits.timeout.value_or(std::chrono::seconds())},
-        {with_limits(limits, explaining(*service_, use, group_, std::move(answer))),
+        {routed(*service_, use, group_, std::move(answer), limits),
          cluster->executor(),
          detail::Effect::read});
   }
@@ -130,14 +146,13 @@ void Replica::start_watch(detail::Answer<Bytes> answer,
                           Bytes known) const {
   const auto use = service_->use();
   if (placement::Placement* cluster = use == nullptr ? nullptr : service_->cluster()) {
-    return cluster->watch(
-        group_,
-        std::move(question),
-        std::move(known),
-        {service_->session_options().retry_for},
-        {with_limits(limits, explaining(*service_, use, group_, std::move(answer))),
-         cluster->executor(),
-         detail::Effect::read});
+    return cluster->watch(group_,
+                          std::move(question),
+                          std::move(known),
+                          {service_->session_options().retry_for},
+                          {routed(*service_, use, group_, std::move(answer), limits),
+                           cluster->executor(),
+                           detail::Effect::read});
   }
   query_here(*service_, group_, std::move(answer), limits, [&](auto& replica, auto done) {
     replica.watches().watch(question, known, std::move(done));

@@ -101,12 +101,15 @@ Bytes SessionTable::close(SessionId id) {
 
 void SessionTable::use(Sessions::iterator at, Index index, std::uint64_t first_unanswered) {
   auto& [id, session] = *at;
-  by_use_.erase(session.last_used);
-  by_use_.emplace(index, id);
-  by_expiry_.erase({session.expires_after(), id});
-  session.last_used = index;
-  session.last_used_time = cluster_time_;
-  by_expiry_.emplace(session.expires_after(), id);
+  if (auto node = by_use_.extract(std::exchange(session.last_used, index))) {
+    node.key() = index;
+    by_use_.insert(by_use_.end(), std::move(node));
+  }
+  if (session.last_used_time != cluster_time_) {
+    by_expiry_.erase({session.expires_after(), id});
+    session.last_used_time = cluster_time_;
+    by_expiry_.emplace(session.expires_after(), id);
+  }
   // A copy that was under way for long knows less than what came before it.
   session.first_unanswered = std::max(session.first_unanswered, first_unanswered);
   forget(at,

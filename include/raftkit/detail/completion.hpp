@@ -24,9 +24,13 @@ namespace raftkit::detail {
 template <class T>
 class Awaited;
 
+/// A handler of raftkit's own that runs no code of the caller's, and may be called on any thread.
+template <class Handler>
+struct AtOnce : Handler {};
+
 /// Calls a handler once, by posting it to its associated executor: never inline, never under a
-/// lock, never on the node's strand. Keeps that executor's context busy until then. Only a future
-/// or an Awaited is set at once, which runs no code of the caller's. Move-only.
+/// lock, never on the node's strand. Keeps that executor's context busy until then. Only a future,
+/// an Awaited or an AtOnce is called at once, which runs no code of the caller's. Move-only.
 template <class... Args>
 class Completion {
  public:
@@ -47,6 +51,9 @@ class Completion {
   template <class T>
   Completion(Awaited<T> handler, const boost::asio::any_io_executor& /*fallback*/)
       : held_(std::make_unique<Direct<Awaited<T>>>(std::move(handler))) {}
+  template <class Handler>
+  Completion(AtOnce<Handler> handler, const boost::asio::any_io_executor& /*fallback*/)
+      : held_(std::make_unique<Direct<Handler>>(std::move(handler))) {}
 
   /// For a call that cannot be interrupted.
   template <class Handler>

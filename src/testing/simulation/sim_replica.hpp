@@ -62,8 +62,9 @@ class SimReplica final : public runtime::GroupTracer {
                                                                 runtime_->executor());
     const auto version = runtime_->version_of(command);
     if (!version) return done(Errc::invalid_argument, {});
-    runtime_->propose_on(
-        {{}, *version, {}, runtime_->ticks_in(patience)}, command, std::move(done));
+    runtime_->propose_on({{}, *version, {}, runtime_->ticks_in(patience)},
+                         command,
+                         runtime::Group::completing(std::move(done)));
   }
   /// Calls `look` when the state machine may be read, and then `done`.
   void read(std::function<void()> look, Done done);
