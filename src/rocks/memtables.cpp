@@ -190,6 +190,11 @@ void Memtables::note_sealed() {
   sealed_up_to_ = applied_;
 }
 
+bool Memtables::has_unsealed_writes() {
+  const Lock lock(pool_->mutex_);
+  return open_bytes_ > 0;
+}
+
 void Memtables::sync(Done done) {
   const Lock lock(pool_->mutex_);
   waiters_.push_back({applied_, std::move(done)});

@@ -41,6 +41,8 @@ class Memtables final : private OpenDatabase::Observer {
   [[nodiscard]] Result<void> check_takes_writes();
   /// Waits while the pool is full and a flush is running. After out_of_space, nothing was written.
   [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch, Position applied);
+  /// Returns whether a sync would begin another flush.
+  [[nodiscard]] bool has_unsealed_writes();
   /// Makes all writes so far durable.
   void sync(Done done);
   /// Does the same, and flushes no later write until `done` has returned.

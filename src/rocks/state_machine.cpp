@@ -302,6 +302,8 @@ void RocksDbStateMachine::async_sync(std::function<void(Result<Index>)> done) {
   if (auto whole = impl_->maybe_reopen();
       !whole && (!impl_->applied || whole.error() != Errc::out_of_space))
     return done(std::move(whole).error());
+  // This keeps the journal out of the files. If it fails, the sync stores the journal instead.
+  if (impl_->memtables->has_unsealed_writes()) static_cast<void>(impl_->fold());
   // A callback of the program may rely on running inside this call, and so not beside apply().
   if (!impl_->is_simulated && (direct != nullptr || survives_full_disk()))
     return impl_->memtables->sync(std::move(done));

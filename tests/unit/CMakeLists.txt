@@ -73,7 +73,8 @@ set_target_properties(guest_orders PROPERTIES CXX_VISIBILITY_PRESET hidden)
 unit_program(service FOLDERS guest service LIBRARIES raftkit::raftkit raftkit_testing_disk guest_orders)
 if(TARGET raftkit_rocksdb)
   raftkit_unit_test(rocksdb service SOURCES rocksdb/durability_test.cpp rocksdb/features_test.cpp rocksdb/full_disk_test.cpp
-                                            rocksdb/memory_test.cpp rocksdb/reopening_test.cpp rocksdb/rocksdb_test.cpp)
+                                            rocksdb/journal_test.cpp rocksdb/memory_test.cpp rocksdb/reopening_test.cpp
+                                            rocksdb/rocksdb_test.cpp)
   target_link_libraries(unit_service PRIVATE raftkit::rocksdb)
 endif()
 if(NOT RAFTKIT_SANITIZE)
