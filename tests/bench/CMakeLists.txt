@@ -44,4 +44,5 @@ target_link_libraries(storage-bench PRIVATE raftkit_storage raftkit_warnings)
 add_subdirectory(groups)
 
 get_property(programs DIRECTORY PROPERTY BUILDSYSTEM_TARGETS)
-add_custom_target(benchmarks DEPENDS ${programs} groups-host groups-nodes)
+get_property(members DIRECTORY groups PROPERTY BUILDSYSTEM_TARGETS)
+add_custom_target(benchmarks DEPENDS ${programs} ${members})

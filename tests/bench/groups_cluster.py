@@ -1,4 +1,4 @@
-"""Three processes of groups-host or groups-nodes on loopback, and the measurement of what they use."""
+"""Three processes of groups-host, groups-nodes or groups-service on loopback, and the measurement of what they use."""
 import collections
 import contextlib
 import itertools
@@ -95,13 +95,13 @@ class Member:
 
 
 class Cluster(contextlib.AbstractContextManager):
-    """Founds `groups` groups when it is entered, and removes their data on exit."""
+    """Founds `groups` groups when it is entered, and removes their data on exit. `program` is a path, or a list with further words."""
 
     def __init__(self, program, groups, parent, max_log_bytes=1024 * MIB, balance_leaders=True):
         self.groups = range(groups)
         self.members = {}
         self.founding_seconds = None
-        self._program = program
+        self._program = program if isinstance(program, list) else [program]
         self._directory = pathlib.Path(tempfile.mkdtemp(prefix="groups-bench.", dir=parent))
         self._settings = (next(FIRST_PORTS), max_log_bytes, int(balance_leaders))
 
@@ -123,7 +123,7 @@ class Cluster(contextlib.AbstractContextManager):
         begin = time.monotonic()
         for number in numbers:
             directory = self._directory / str(number)
-            self.members[number] = Member([self._program, number, len(self.groups), directory, *self._settings], directory)
+            self.members[number] = Member([*self._program, number, len(self.groups), directory, *self._settings], directory)
             self.members[number].send("start", 0, len(self.groups))
         for number in numbers:
             self.members[number].receive()

@@ -7,3 +7,11 @@ add_executable(groups-host on_host.cpp)
 target_link_libraries(groups-nodes PRIVATE groups_member)
 target_link_libraries(groups-host PRIVATE groups_member)
 raftkit_uses_asio(groups_member groups-nodes groups-host)
+
+# The member process of ../service_costs.py.
+if(TARGET raftkit_rocksdb)
+  add_executable(groups-service on_service.cpp)
+  target_include_directories(groups-service PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+  target_link_libraries(groups-service PRIVATE raftkit::raftkit raftkit::rocksdb raftkit_warnings)
+  raftkit_uses_asio(groups-service)
+endif()

@@ -29,15 +29,6 @@ namespace {
 
 using Numbers = std::vector<std::uint64_t>;
 
-void answer(std::initializer_list<std::pair<const char*, std::uint64_t>> fields = {}) {
-  std::string members;
-  for (const auto& [name, value] : fields) {
-    members += members.empty() ? "\"" : ",\"";
-    members.append(name).append("\":").append(std::to_string(value));
-  }
-  std::cout << '{' << members << '}' << std::endl;
-}
-
 void answer_list(const Numbers& numbers) {
   std::cout << '[';
   for (std::size_t at = 0; at < numbers.size(); ++at)

@@ -33,6 +33,16 @@ template <class T>
   return *std::move(result);
 }
 
+/// Prints one line of JSON.
+inline void answer(std::initializer_list<std::pair<const char*, std::uint64_t>> fields = {}) {
+  std::string members;
+  for (const auto& [name, value] : fields) {
+    members += members.empty() ? "\"" : ",\"";
+    members.append(name).append("\":").append(std::to_string(value));
+  }
+  std::cout << '{' << members << '}' << std::endl;
+}
+
 /// The command line of a process.
 struct ProcessOptions {
   std::uint64_t number = 0;  ///< of this process, from 0
@@ -56,7 +66,11 @@ struct ProcessOptions {
 /// Thread-safe.
 class IdleMachine final : public StateMachine {
  public:
+  IdleMachine() = default;
+  explicit IdleMachine(CommandVersions versions) : versions_(std::move(versions)) {}
+
   void apply(std::span<const Command>, EntryId, std::span<Bytes>) override { hangs_.wait(true); }
+  [[nodiscard]] CommandVersions command_versions() const override { return versions_; }
   Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override {
     return make_snapshot_source(meta, {});
   }
@@ -71,6 +85,7 @@ class IdleMachine final : public StateMachine {
   }
 
  private:
+  CommandVersions versions_;
   std::atomic<bool> hangs_ = false;
 };
 
