@@ -32,25 +32,52 @@ class Node;
 /// its state machines. The function of a read may wait for another group, if the host has several
 /// apply threads.
 ///
-/// Each call has the errors of the call of Node that it names, and those of CallLimits. It fails
-/// with `stopped` while the replica is not running. That includes the time after the Service's
+/// Besides the errors that it lists, each call can end with those of its CallLimits, and fails with
+/// `stopped` while the replica is not running. That includes the time after the Service's
 /// destructor has begun, when a callback runs inside its call. A callback must therefore not
-/// repeat a call that has failed with `stopped`.
+/// repeat a call that has failed with `stopped`. Where a comment names a call of Node or Host, that
+/// call's comment has the details.
 ///
 /// A Replica is cheap to copy, and stays valid when a host restarts the replica. Thread-safe.
 class Replica {
  public:
-  /// Replicates `command` as Node::async_propose() does, and gives a Result<ProposeResult>. If the
-  /// state machine has sessions, the command goes through a Session, which repeats it safely. With
-  /// PlacementOptions, the call also works on a host without a replica, and fails with not_found
-  /// for a group that the cluster does not have.
+  /// Replicates `command`, and gives a Result<ProposeResult> with the state machine's answer. If
+  /// the state machine has sessions, raftkit repeats the command for up to
+  /// SessionClientOptions::retry_for, and applies it only once. With PlacementOptions, the call
+  /// also works on a host without a replica.
+  ///
+  /// After commit_unknown the command may still be applied, so repeat it only if applying it twice
+  /// is harmless. After any other error it is never applied.
+  ///
+  /// Errors:
+  /// - commit_unknown: The command was sent, and its result has not arrived in time.
+  /// - proposal_dropped: No leader took the command in time.
+  /// - no_leader: The group had no leader until the time was up.
+  /// - overloaded: Too many commands or bytes are waiting. Try again later.
+  /// - command_too_large: The command exceeds NodeOptions::max_command_bytes, or what another
+  ///   member can receive.
+  /// - invalid_argument: The command is empty, or CommandVersions::of has thrown.
+  /// - level_too_low: The command's version is above Membership::level.
+  /// - out_of_space: A disk that the command needs is full.
+  /// - session_expired: The session of the command has expired, and so has the one that replaced
+  ///   it.
+  /// - damaged: The replica is not healthy (NodeStatus::health).
+  /// - is_witness: The replica is a witness.
+  /// - not_found: The placed cluster does not have the group.
+  /// - store_mismatch: This placed host has lost its data directory, and the cluster has not listed
+  ///   the new one yet.
   template <class Done = detail::Wait>
   [[nodiscard]] auto propose(Bytes command, const CallLimits& limits = {}, Done done = {}) const {
     return call(std::move(done), &Replica::start_propose, limits, std::move(command));
   }
 
-  /// Replicates a command of the leader of `term` as Node::async_propose_in_term() does, and gives
-  /// a Result<ProposeResult>. It uses no session, even if the state machine has them.
+  /// Replicates `command` only if this replica is the leader of `term`, and gives a
+  /// Result<ProposeResult>. The command is never forwarded or repeated. It uses no session, even if
+  /// the state machine has them.
+  ///
+  /// Errors:
+  /// - not_leader: The replica is not the leader of `term`. The command is never applied.
+  /// - Those of propose() without a session or a placement.
   template <class Done = detail::Wait>
   [[nodiscard]] auto propose_in_term(Term term,
                                      Bytes command,
@@ -59,10 +86,19 @@ class Replica {
     return call(std::move(done), &Replica::start_propose_in_term, limits, term, std::move(command));
   }
 
-  /// Proposes the request of a client that has its own session, as Session::async_forward() does.
-  /// Gives a Result<ProposeResult>. With PlacementOptions, the call works on any host as propose()
-  /// does. It then tries other replicas for SessionClientOptions::retry_for, and its error covers
-  /// all those attempts.
+  /// Proposes the request of a client that has its own session, as Session::async_forward() does,
+  /// and gives a Result<ProposeResult>. With PlacementOptions, the call works on any host. It then
+  /// tries other replicas for SessionClientOptions::retry_for, and its error covers all those
+  /// attempts. No error says anything about a copy that an earlier call has proposed.
+  ///
+  /// Errors:
+  /// - commit_unknown: The request may be applied. The client repeats it with the same sequence
+  ///   number.
+  /// - session_expired: The session is over. A new session could apply the command a second time.
+  /// - overloaded: The session is at a limit of its SessionOptions.
+  /// - invalid_argument: The state machine has no sessions, or the request is invalid.
+  /// - malformed: The request has impossible numbers.
+  /// - Those of propose().
   template <class Done = detail::Wait>
   [[nodiscard]] auto forward(SessionRequest request,
                              const CallLimits& limits = {},
@@ -71,8 +107,23 @@ class Replica {
   }
 
   /// Calls StateMachine::answer_query() in a linearizable read, and gives its Result<Bytes>. With
-  /// PlacementOptions, the call works on any host as propose() does, and tries other replicas for
+  /// PlacementOptions, the call works on any host, and tries other replicas for
   /// SessionClientOptions::retry_for.
+  ///
+  /// Errors:
+  /// - The error that answer_query() returns. It is not_supported if the state machine lacks that
+  ///   function.
+  /// - state_machine_failed: answer_query() has thrown.
+  /// - no_leader: The group had no leader until the time was up.
+  /// - timed_out: No quorum confirmed the read in time, or the replica did not catch up in time.
+  /// - overloaded: Too many reads are waiting. Try again later.
+  /// - command_too_large, message_too_large: The question or the answer is too large for another
+  ///   host.
+  /// - damaged: The replica is not healthy (NodeStatus::health).
+  /// - is_witness: The replica is a witness.
+  /// - not_found: The placed cluster does not have the group.
+  /// - store_mismatch: This placed host has lost its data directory, and the cluster has not listed
+  ///   the new one yet.
   template <class Done = detail::Wait>
   [[nodiscard]] auto query(Bytes question, const CallLimits& limits = {}, Done done = {}) const {
     return call(std::move(done), &Replica::start_query, limits, std::move(question));
@@ -102,25 +153,39 @@ class Replica {
   /// Gives the hosts of the group's replicas as a Result<std::vector<Member>>, with the attributes
   /// that they publish. The leader comes first if there is one, and unreachable hosts come last.
   /// The list of the hosts may be an election timeout old. A host that has just started first waits
-  /// up to two election timeouts for that list. It needs PlacementOptions.
+  /// up to two election timeouts for that list.
+  ///
+  /// Errors:
+  /// - not_found: This host knows no replica of the group.
+  /// - not_supported: The Service has no PlacementOptions.
   template <class Done = detail::Wait>
   [[nodiscard]] auto locate(Done done = {}) const {
     return call(std::move(done), &Replica::start_locate);
   }
 
-  /// Makes a linearizable read as Node::async_read() does. It calls `look` with the state machine
+  /// Makes a linearizable read on the replica of this host. It calls `look` with the state machine
   /// as a `const Machine&`, between two batches of commands, and gives a Result of what `look`
   /// returns. `Machine` is the type that the factory makes or, with RTTI, the one in its
   /// SessionStateMachine. `look` never runs after the call has ended.
+  ///
+  /// Errors:
+  /// - no_leader: The group had no leader until the time was up.
+  /// - timed_out: No quorum confirmed the read in time, or the replica did not catch up in time.
+  /// - overloaded: Too many reads are waiting. Try again later.
+  /// - invalid_argument: The state machine is not a `Machine`.
+  /// - state_machine_failed: The state machine has failed, or `look` has thrown.
+  /// - damaged: The replica is not healthy, or `look` has thrown StateDamaged, which starts a
+  ///   repair.
+  /// - is_witness: The replica is a witness.
   template <class Machine, class Look, class Done = detail::Wait>
   [[nodiscard]] auto read(Look look, const CallLimits& limits = {}, Done done = {}) const {
     return read_with<Machine>(&Replica::start_read, std::move(look), limits, std::move(done));
   }
 
   /// Does what a blocking read() does, but calls `look` on the calling thread, while commands are
-  /// applied and other reads run. Use it for a state machine that is thread-safe, as
-  /// RocksDbStateMachine is, on which `look` sees one state. If `look` throws StateDamaged, the
-  /// replica is repaired, and the error is `damaged`. Any other exception reaches the caller.
+  /// applied and other reads run. Use it for a state machine that is thread-safe, such as
+  /// RocksDbStateMachine, on which `look` sees one state. The errors are those of read(), except
+  /// that an exception other than StateDamaged reaches the caller.
   template <class Machine, class Look>
   [[nodiscard]] auto read_in_parallel(Look look, const CallLimits& limits = {}) const {
     Result<std::decay_t<std::invoke_result_t<Look&, const Machine&>>> value = Errc::stopped;
@@ -130,22 +195,42 @@ class Replica {
     return value;
   }
 
-  /// Reads as read() does, but without a quorum and perhaps old data, as Node::async_read_local()
-  /// does. `look` may take a `const ReadPosition&` as its second argument.
+  /// Reads as read() does, but asks no other member. The call therefore works without a quorum, and
+  /// may see old data. `look` may take a `const ReadPosition&` as its second argument, which says
+  /// how old they are.
+  ///
+  /// Errors:
+  /// - not_caught_up: The replica is joining, and has no state yet.
+  /// - timed_out: The read did not begin within NodeOptions::request_timeout.
+  /// - Those of read(), except for no_leader.
   template <class Machine, class Look, class Done = detail::Wait>
   [[nodiscard]] auto read_local(Look look, const CallLimits& limits = {}, Done done = {}) const {
     return read_with<Machine>(&Replica::start_read_local, std::move(look), limits, std::move(done));
   }
 
-  /// Waits until the state machine has all acknowledged commands, as Node::async_read_index() does,
+  /// Waits until the state machine has applied all commands that were acknowledged before the call,
   /// and gives a Result<Index>.
+  ///
+  /// Errors:
+  /// - no_leader: The group had no leader until the time was up.
+  /// - timed_out: No quorum confirmed the read in time, or the replica did not catch up in time.
+  /// - overloaded: Too many reads are waiting. Try again later.
+  /// - damaged: The replica is not healthy (NodeStatus::health).
+  /// - is_witness: The replica is a witness.
   template <class Done = detail::Wait>
   [[nodiscard]] auto read_index(const CallLimits& limits = {}, Done done = {}) const {
     return call(std::move(done), &Replica::start_read_index, limits);
   }
 
-  /// Waits until this replica has applied `index`, as Node::async_wait_applied() does, and gives a
-  /// Result<Index>.
+  /// Waits until this replica has applied `index`, and gives the applied index as a Result<Index>.
+  /// It asks no other member.
+  ///
+  /// Errors:
+  /// - timed_out: The replica has not applied `index` within `timeout`.
+  /// - overloaded: NodeOptions::max_pending_reads such calls are waiting.
+  /// - invalid_argument: `timeout` is negative.
+  /// - damaged: The replica is not healthy (NodeStatus::health).
+  /// - is_witness: The replica is a witness.
   template <class Done = detail::Wait>
   [[nodiscard]] auto wait_applied(Index index,
                                   std::chrono::milliseconds timeout,
@@ -154,7 +239,18 @@ class Replica {
     return call(std::move(done), &Replica::start_wait_applied, limits, index, timeout);
   }
 
-  /// Asks the member `to` as Node::async_request() does, and gives its reply as a Result<Bytes>.
+  /// Sends `message` to NodeOptions::answer on the member `to`, without replicating it, and gives
+  /// the reply as a Result<Bytes>. After an error, the member may still have carried the request
+  /// out.
+  ///
+  /// Errors:
+  /// - peer_not_found: `to` is not a member.
+  /// - peer_unreachable: There is no connection, or it broke before the reply came.
+  /// - timed_out: No reply came within about an election timeout.
+  /// - overloaded: Too many requests are waiting.
+  /// - message_too_large: The request or the reply exceeds NodeOptions::max_request_bytes.
+  /// - not_supported: The member has no NodeOptions::answer.
+  /// - The error that the member has replied with.
   template <class Done = detail::Wait>
   [[nodiscard]] auto request(NodeId to,
                              Bytes message,
@@ -163,7 +259,14 @@ class Replica {
     return call(std::move(done), &Replica::start_request, limits, to, std::move(message));
   }
 
-  /// Adds a member as Node::async_add_learner() does, and gives its ID as a Result<NodeId>.
+  /// Adds a member that does not vote yet, as Node::async_add_learner() does, and gives its ID as a
+  /// Result<NodeId>. `peer_urls` has its addresses, separated by commas.
+  ///
+  /// Errors:
+  /// - invalid_argument: A URL is unusable, or this is not group 0. Other groups need
+  ///   add_learner_on().
+  /// - already_exists: Another member has one of the URLs.
+  /// - Those of change_membership().
   template <class Done = detail::Wait>
   [[nodiscard]] auto add_learner(const std::string& peer_urls,
                                  const CallLimits& limits = {},
@@ -173,6 +276,12 @@ class Replica {
 
   /// Adds a learner on `host`, which is Service::self() there, and gives its ID as a
   /// Result<NodeId>.
+  ///
+  /// Errors:
+  /// - invalid_argument: `host` has no ID or no peer URL.
+  /// - already_exists: That host has a member of the group.
+  /// - not_supported: A member of the group does not run on a host.
+  /// - Those of change_membership().
   template <class Done = detail::Wait>
   [[nodiscard]] auto add_learner_on(const Member& host,
                                     const CallLimits& limits = {},
@@ -180,7 +289,14 @@ class Replica {
     return call(std::move(done), &Replica::start_add_learner_on, limits, host);
   }
 
-  /// Adds a witness as Node::async_add_witness() does, and gives its ID as a Result<NodeId>.
+  /// Adds a witness as Node::async_add_witness() does, and gives its ID as a Result<NodeId>. The
+  /// witness counts as a voter at once.
+  ///
+  /// Errors:
+  /// - invalid_argument: The witnesses would be a majority.
+  /// - peer_unreachable: This is the group's first witness, and a member is not connected.
+  /// - not_supported: A member runs a release before 0.3.0.
+  /// - Those of add_learner().
   template <class Done = detail::Wait>
   [[nodiscard]] auto add_witness(const std::string& peer_urls,
                                  const CallLimits& limits = {},
@@ -189,7 +305,7 @@ class Replica {
   }
 
   /// Adds a witness on `host`, which is Service::self() there, and gives its ID as a
-  /// Result<NodeId>.
+  /// Result<NodeId>. The errors are those of add_witness() and add_learner_on().
   template <class Done = detail::Wait>
   [[nodiscard]] auto add_witness_on(const Member& host,
                                     const CallLimits& limits = {},
@@ -197,13 +313,24 @@ class Replica {
     return call(std::move(done), &Replica::start_add_witness_on, limits, host);
   }
 
-  /// Makes a voter of a learner as Node::async_promote() does, and gives a Result<void>.
+  /// Makes a voter of a learner once it has caught up, as Node::async_promote() does, and gives a
+  /// Result<void>.
+  ///
+  /// Errors:
+  /// - peer_not_found: `learner` is not a member.
+  /// - not_caught_up: The learner lags or does not answer. Try again later.
+  /// - The problem that the learner reports, such as out_of_space.
+  /// - Those of change_membership().
   template <class Done = detail::Wait>
   [[nodiscard]] auto promote(NodeId learner, const CallLimits& limits = {}, Done done = {}) const {
     return call(std::move(done), &Replica::start_promote, limits, learner);
   }
 
-  /// Removes a member as Node::async_remove() does, and gives a Result<void>.
+  /// Removes a member, and gives a Result<void>.
+  ///
+  /// Errors:
+  /// - peer_not_found: `member` is not a member.
+  /// - Those of change_membership().
   template <class Done = detail::Wait>
   [[nodiscard]] auto remove(NodeId member, const CallLimits& limits = {}, Done done = {}) const {
     return call(std::move(done), &Replica::start_remove, limits, member);
@@ -211,6 +338,19 @@ class Replica {
 
   /// Changes the membership as Node::async_change_membership() does, and gives a
   /// Result<MembershipPtr>.
+  ///
+  /// Errors:
+  /// - commit_unknown: The change may still take effect. Call read_index(), and then look at the
+  ///   membership in status().
+  /// - proposal_dropped: Another change was under way, or the leader has refused this one.
+  /// - no_leader: The group had no leader until the time was up.
+  /// - invalid_argument: The change is impossible, as when it leaves no voter, or a new peer URL is
+  ///   unusable.
+  /// - already_exists: Another member has a new peer URL.
+  /// - not_caught_up: The change would remove the last healthy copy of the state, or leave no
+  ///   quorum of working voters.
+  /// - command_too_large: The membership would exceed kMaxMembershipBytes.
+  /// - overloaded, out_of_space, damaged, is_witness: The reasons are those of propose().
   template <class Done = detail::Wait>
   [[nodiscard]] auto change_membership(const MembershipChange& change,
                                        const CallLimits& limits = {},
@@ -218,7 +358,19 @@ class Replica {
     return call(std::move(done), &Replica::start_change, limits, change);
   }
 
-  /// Moves a replica to another host as Node::async_move_replica() does, and gives a Result<void>.
+  /// Moves the group's voter from the host `from` to the host `to`, as Node::async_move_replica()
+  /// does, and gives a Result<void>. After any error the move may be partly done, and the same call
+  /// continues it.
+  ///
+  /// Errors:
+  /// - peer_not_found: Neither host has a replica, or the move was called off.
+  /// - already_exists: Both hosts have a voter, or another move has taken `to`.
+  /// - invalid_argument: `from` has a learner, or `to` is `from` or has no ID or usable URL.
+  /// - not_supported: A member of the group does not run on a host.
+  /// - not_caught_up: The new replica does not run.
+  /// - peer_unreachable: The group cannot spare the witness now.
+  /// - The error with which the new replica has failed.
+  /// - Those of change_membership().
   template <class Done = detail::Wait>
   [[nodiscard]] auto move_replica(NodeId from,
                                   const Member& to,
@@ -227,7 +379,14 @@ class Replica {
     return call(std::move(done), &Replica::start_move, limits, from, to);
   }
 
-  /// Hands the leadership over as Node::async_transfer_leadership() does, and gives a Result<void>.
+  /// Hands the leadership to `target`, or to the voter with the longest log, and gives a
+  /// Result<void>.
+  ///
+  /// Errors:
+  /// - not_leader: This replica is not the leader.
+  /// - peer_not_found: `target` is not a voter.
+  /// - is_witness: `target` or this replica is a witness.
+  /// - transfer_aborted: The target has not taken over within an election timeout.
   template <class Done = detail::Wait>
   [[nodiscard]] auto transfer_leadership(std::optional<NodeId> target = {},
                                          const CallLimits& limits = {},
@@ -235,35 +394,71 @@ class Replica {
     return call(std::move(done), &Replica::start_transfer_leadership, limits, target);
   }
 
-  /// Takes the leadership over as Node::async_request_leadership() does, and gives a Result<void>.
+  /// Asks the leader to hand over to this replica, as Node::async_request_leadership() does, and
+  /// gives a Result<void>.
+  ///
+  /// Errors:
+  /// - no_leader: This replica knows no leader.
+  /// - peer_not_found: This replica is not a voter.
+  /// - is_witness: The replica is a witness.
+  /// - transfer_aborted: This replica has not taken over within an election timeout.
   template <class Done = detail::Wait>
   [[nodiscard]] auto request_leadership(const CallLimits& limits = {}, Done done = {}) const {
     return call(std::move(done), &Replica::start_request_leadership, limits);
   }
 
-  /// Compacts the log as Node::async_snapshot() does, and gives a Result<Index>.
+  /// Takes a snapshot and compacts the log, as Node::async_snapshot() does, and gives the index of
+  /// the snapshot as a Result<Index>. The call needs no leader.
+  ///
+  /// Errors:
+  /// - not_supported: The state machine implements neither capture() nor async_sync().
+  /// - out_of_space, io_error: The snapshot cannot be written. The replica goes on.
+  /// - state_machine_failed: The state machine has failed or thrown. The replica stops.
+  /// - not_caught_up: The replica is joining, and has no state yet.
+  /// - overloaded: 1,000 such calls are waiting.
+  /// - damaged: The replica is not healthy (NodeStatus::health).
   template <class Done = detail::Wait>
   [[nodiscard]] auto snapshot(const CallLimits& limits = {}, Done done = {}) const {
     return call(std::move(done), &Replica::start_snapshot, limits);
   }
 
-  /// Compares the replicas as Node::async_compare() does, and gives a Result<DigestComparison>.
+  /// Has all replicas compute a digest of their state at one index, as Node::async_compare() does,
+  /// and gives a Result<DigestComparison>.
+  ///
+  /// Errors:
+  /// - not_supported: StateMachine::digest_version() is 0.
+  /// - Those of propose() without a session or a placement.
   template <class Done = detail::Wait>
   [[nodiscard]] auto compare(const CallLimits& limits = {}, Done done = {}) const {
     return call(std::move(done), &Replica::start_compare, limits);
   }
 
-  /// Writes a backup file as Node::async_backup() does, and gives a Result<BackupInfo>. Call
-  /// read_index() first if it must have all acknowledged commands. The Service's destructor cancels
-  /// it.
+  /// Writes the applied state to the backup file `path`, and gives a Result<BackupInfo>. Call
+  /// read_index() first if the backup must have all acknowledged commands. The Service's destructor
+  /// cancels the call. After an error, an earlier file at `path` is unchanged.
+  ///
+  /// Errors:
+  /// - not_found: The directory does not exist.
+  /// - already_locked: Another backup is being written to `path`.
+  /// - out_of_space, io_error: The file cannot be written.
+  /// - unavailable: The replica has not applied any entry yet.
+  /// - Those of capture().
   template <class Done = detail::Wait>
   [[nodiscard]] auto backup(std::string path, BackupOptions options = {}, Done done = {}) const {
     return call(std::move(done), &Replica::start_backup, std::move(path), std::move(options));
   }
 
-  /// Captures the state as Node::async_capture() does, and gives a
+  /// Captures the applied state as Node::async_capture() does, and gives a
   /// Result<std::unique_ptr<SnapshotSource>>. The Service's destructor waits until the source is
   /// destroyed.
+  ///
+  /// Errors:
+  /// - The error that StateMachine::capture() returns, such as not_supported.
+  /// - state_machine_failed: The state machine has failed or thrown.
+  /// - not_caught_up: The replica is joining, and has no state yet.
+  /// - overloaded: 16 such calls are waiting.
+  /// - damaged: The replica is not healthy (NodeStatus::health).
+  /// - is_witness: The replica is a witness.
   template <class Done = detail::Wait>
   [[nodiscard]] auto capture(const CallLimits& limits = {}, Done done = {}) const {
     return call(std::move(done), &Replica::start_capture, limits);
@@ -468,10 +663,36 @@ struct ServiceOptions {
 /// and may make blocking calls. Thread-safe.
 class Service : public Replica {
  public:
-  /// Starts a member. It blocks and fails as launch() does.
+  /// Starts a member as launch() does, and blocks while it reads its log. An error's message names
+  /// the option or the file, and the remedy.
+  ///
+  /// Errors:
+  /// - invalid_option: An option is invalid, or contradicts the data directory.
+  /// - address_unavailable: A listen URL is in use, or is not of this machine.
+  /// - already_locked: Another process uses the data directory.
+  /// - out_of_space, io_error: The data directory cannot be read or written.
+  /// - corrupt_data: Parts of the data directory are damaged or missing.
+  /// - peer_unreachable: This start joins a cluster, and none of its members answers.
+  /// - not_supported: This build cannot use the stored data.
+  /// - invalid_argument: LaunchOptions::state_machine is not set, or the seed is invalid.
+  /// - store_mismatch: This member had another data directory before.
+  /// - cluster_mismatch: The other initial members started from different data.
+  /// - overloaded: The system cannot start another thread.
+  /// - The errors of the state machine and of the seed.
   [[nodiscard]] static Result<Service> start(LaunchOptions member, ServiceOptions options = {});
-  /// Starts a host, which needs HostLaunchOptions::state_machine. It blocks and fails as
-  /// launch_host() does.
+  /// Starts a host as launch_host() does, and blocks while it reads its log. The replicas then
+  /// start in the background. An error's message names the option or the file, and the remedy.
+  ///
+  /// Errors:
+  /// - invalid_option: An option is invalid, or contradicts the data directory.
+  /// - address_unavailable: A listen URL is in use, or is not of this machine.
+  /// - already_locked: Another process uses the data directory.
+  /// - out_of_space, io_error: The data directory cannot be read or written.
+  /// - corrupt_data: Parts of the data directory are damaged or missing.
+  /// - peer_unreachable: This start joins a cluster, and none of its members answers.
+  /// - not_supported: This build cannot use the stored data.
+  /// - invalid_argument: HostLaunchOptions::state_machine is not set.
+  /// - overloaded: The system cannot start another thread.
   [[nodiscard]] static Result<Service> start(HostLaunchOptions host, ServiceOptions options = {});
 
   /// Takes over a running service. `other` may only be destroyed afterwards.
@@ -499,8 +720,15 @@ class Service : public Replica {
   /// Returns the calls on a host's replica of `group`, which need not exist yet.
   [[nodiscard]] Replica replica(GroupId group) const { return {service_, group}; }
 
-  /// Founds or restores a replica as Host::async_start_replica() does, and gives a Result<void>. On
-  /// a member the error is not_supported. It waits for no other host, and takes no CallLimits.
+  /// Creates, restores or restarts a replica as Host::async_start_replica() does, and gives a
+  /// Result<void>. It waits for no other host, and takes no CallLimits.
+  ///
+  /// Errors:
+  /// - not_found: The group is not stored here, and this host is not among its founders.
+  /// - already_exists: `options` has a seed or a generation, and the group is stored.
+  /// - out_of_space, io_error, corrupt_data: The replica cannot read or write its data.
+  /// - The error of the state machine or of its factory.
+  /// - not_supported: This Service is a member, and not a host.
   template <class Done = detail::Wait>
   [[nodiscard]] auto start_replica(GroupId group, ReplicaOptions options, Done done = {}) {
     return detail::answer_to<void>(
@@ -509,8 +737,15 @@ class Service : public Replica {
         });
   }
 
-  /// Stops and erases a replica as Host::async_erase_group() does, and gives a Result<void>. On a
-  /// member the error is not_supported.
+  /// Stops and erases a replica, and gives a Result<void>. That replica can never start again, so
+  /// remove it from its group first.
+  ///
+  /// Errors:
+  /// - not_found: The group is not stored here.
+  /// - already_exists: The replica is being started or erased.
+  /// - out_of_space: The log lacks the disk space to record the erasure.
+  /// - io_error: The replica is erased, but some of its files are left. Call again.
+  /// - not_supported: This Service is a member, and not a host.
   template <class Done = detail::Wait>
   [[nodiscard]] auto erase_replica(GroupId group, Done done = {}) {
     return detail::answer_to<void>(
@@ -519,8 +754,14 @@ class Service : public Replica {
         });
   }
 
-  /// Moves all replicas off a host as Host::async_drain() does, and gives a Result<void>. On a
-  /// member the error is not_supported.
+  /// Moves all replicas off the host `from` to the hosts `to`, as Host::async_drain() does, and
+  /// gives a Result<void>. The result has the first group's error. Repeat the call to continue.
+  ///
+  /// Errors:
+  /// - already_exists: A group has a voter on each host of `to`.
+  /// - is_witness: This host has only a witness of a group, so call another host.
+  /// - Those of move_replica().
+  /// - not_supported: This Service is a member, and not a host.
   template <class Done = detail::Wait>
   [[nodiscard]] auto drain(NodeId from,
                            std::vector<Member> to,
@@ -546,12 +787,16 @@ class Service : public Replica {
   /// Returns the status of the host as a whole. On a member the error is not_supported.
   [[nodiscard]] Result<HostStatus> host_status() const;
 
-  /// Returns the status of the cluster, without waiting. This call and the following ones work on
-  /// any host, and fail with not_supported without PlacementOptions.
+  /// Returns the status of the placed cluster, on any host and without waiting. Without
+  /// PlacementOptions, the error is not_supported.
   [[nodiscard]] Result<ClusterStatus> cluster_status() const;
-  /// Has the cluster found the groups that it lacks. It blocks until they are listed. Other hosts
-  /// learn of them within an election timeout. After any error, the call can be repeated. The
-  /// error is `removed` if one of the groups was removed. The others are then added.
+  /// Has the cluster create those of `groups` that it lacks. It blocks until they are in the list
+  /// of hosts. Other hosts learn of them within an election timeout.
+  ///
+  /// Errors:
+  /// - removed: One of the groups was removed earlier. The others are added.
+  /// - not_supported: The Service has no PlacementOptions.
+  /// - Those of propose(), for the list of hosts. The call can then be repeated.
   [[nodiscard]] Result<void> add_groups(const std::vector<GroupId>& groups,
                                         const CallLimits& limits = {});
   /// Removes groups with all their data, also if they have no quorum. That cannot be undone, and
@@ -561,22 +806,41 @@ class Service : public Replica {
   ///
   /// Errors:
   /// - not_found: The cluster has never had one of the groups. None is removed.
-  /// - not_supported: A host runs a release before 0.7.0. None is removed.
-  /// - After any other error the groups may be removed, and the call can be repeated.
+  /// - not_supported: The Service has no PlacementOptions, or a host runs a release before 0.7.0.
+  ///   None is removed.
+  /// - Those of propose(), for the list of hosts. The groups may be removed, and the call can be
+  ///   repeated.
   [[nodiscard]] Result<void> remove_groups(const std::vector<GroupId>& groups,
                                            const CallLimits& limits = {});
-  /// Has the cluster move all replicas off a host, which may be dead, or takes that back. It blocks
-  /// until that is recorded. Stop the host when ClusterStatus::Host::is_empty. The error for an
-  /// unknown host is peer_not_found.
+  /// Has the cluster move all replicas off `host`, which may be dead. With `is_retired` false, the
+  /// host gets replicas again. The call blocks until the cluster has recorded that. Stop a retired
+  /// host when its ClusterStatus::Host::is_empty is true.
+  ///
+  /// Errors:
+  /// - peer_not_found: The cluster has no such host.
+  /// - not_supported: The Service has no PlacementOptions.
+  /// - Those of propose(), for the list of hosts. The call can then be repeated.
   [[nodiscard]] Result<void> retire(NodeId host,
                                     bool is_retired = true,
                                     const CallLimits& limits = {});
-  /// Keeps the cluster from beginning moves, or lets it go on. It blocks until that is recorded.
+  /// Keeps the cluster from beginning moves. With `is_paused` false, the cluster goes on. The call
+  /// blocks until the cluster has recorded that.
+  ///
+  /// Errors:
+  /// - not_supported: The Service has no PlacementOptions.
+  /// - Those of propose(), for the list of hosts. The call can then be repeated.
   [[nodiscard]] Result<void> pause_placement(bool is_paused = true, const CallLimits& limits = {});
   /// Writes all groups and a manifest into `directory` on this host, and blocks meanwhile. Each
   /// group has at least the commands that were acknowledged before the call, but the groups are not
-  /// saved at one instant. An earlier backup there stays valid until the new one is complete. The
-  /// errors are those of write_backup() and of Replica::capture().
+  /// saved at one instant. An earlier backup there stays valid until the new one is complete.
+  ///
+  /// Errors:
+  /// - unavailable: The cluster has no groups.
+  /// - no_leader, timed_out, peer_unreachable: No replica of a group has given its state.
+  /// - already_locked: Another backup is being written into `directory`.
+  /// - out_of_space, io_error: A file cannot be written.
+  /// - Those of capture(), for any group.
+  /// - not_supported: The Service has no PlacementOptions.
   [[nodiscard]] Result<void> backup_cluster(const std::string& directory,
                                             const BackupOptions& options = {});
 
