@@ -36,6 +36,7 @@ void Coordinator::poll() {
   if (list->hosts.empty()) return commit(first_change(site_, new_origin_));
   if (planned_for_ == nullptr || planned_for_->version != list->version)
     plan_.overview.waiting.emplace_back("the list of hosts has just changed");
+  // The orders were planned in the previous round, which may have been before the pause.
   if (list->is_paused) {
     for (auto& [host, orders] : plan_.orders)
       std::erase_if(orders, [](const Order& each) { return each.kind != Order::Kind::found; });
@@ -70,6 +71,8 @@ void Coordinator::poll() {
 
 void Coordinator::decide() {
   round_.now = site_.now();
+  // A list of a higher era means that a recovery has left this coordinator behind. The hosts that
+  // have that list do not obey this coordinator, so it fetches their list.
   for (const auto& [host, report] : round_.reports) {
     if (driver::era_of(report.list_version.term) > driver::era_of(term_)) site_.ask_for_list(host);
   }
@@ -77,7 +80,8 @@ void Coordinator::decide() {
     if (site_.requests().can_reach(id)) round_.heard.insert(id);
   }
   survey_.take(*planned_for_, std::exchange(round_, {}), site_.rules());
-  // A move that the previous coordinator has just finished may not show in the free space yet.
+  // A new coordinator does not know the moves that have just ended, and the free space may not show
+  // them yet. If it began moves at once, it could plan too much for one disk.
   std::optional<Rules> cautious;
   const auto own = survey_.hosts.find(site_.id());
   if (own != survey_.hosts.end() &&

@@ -8,7 +8,8 @@
 
 namespace raftkit::placement {
 
-/// A developer's disk is 90 % full and has 50 GB free. A small cluster on it must still heal.
+/// The host's own data cap the share that it keeps free. Otherwise a small cluster could never heal
+/// on a large shared disk that is 90 % full, although 50 GB are free.
 std::uint64_t bytes_to_keep(const DiskSpace& space,
                             std::uint64_t own_bytes,
                             std::uint32_t max_disk_use) {
@@ -16,6 +17,7 @@ std::uint64_t bytes_to_keep(const DiskSpace& space,
   const std::uint64_t percent = space.free_bytes / 100 + space.used_bytes / 100;
   const std::uint64_t share =
       std::min(percent * (100 - max_disk_use), std::max(own_bytes, ample_bytes));
+  // The log takes no commands below its reserve, so the limit lies above that for any max_disk_use.
   return std::max(share, space.reserve_bytes + space.reserve_bytes / 2);
 }
 

@@ -16,11 +16,15 @@ void take_leaders_view(ListedGroup& group, const LedGroup& led, const Survey& su
   for (const SeenMember& member : led.members) {
     if (member.is_voter) group.hosts.push_back(member.host);
   }
+  // A founder that has lost its directory must not delay the clearing of the founders, because
+  // is_among_founders() keeps its host from being listed again until then.
   const auto needs_no_order = [&survey](const SeenMember& each) {
     return each.has_run ||
            (survey.hosts.contains(each.host) && survey.hosts.at(each.host).replaced_at);
   };
   if (std::ranges::all_of(led.members, needs_no_order)) group.founders.clear();
+  // Hosts that return after a recovery can elect a leader of the old history. If that leader
+  // lowered the listed era, the hosts would serve the old replicas again.
   if (led.history && !group.history.value_or(History()).supersedes(*led.history))
     group.history = led.history->era > 0 ? led.history : std::nullopt;
 }
@@ -47,6 +51,8 @@ Plan Planner::run() && {
     std::stable_partition(groups_.begin(), groups_.end(), [](const Group& each) {
       return each.id == kHostListGroup;
     });
+    // All steps share max_moves. Each step sees all groups before the next step begins, so that a
+    // less urgent move cannot take the turn of a group that lacks a replica.
     for (const auto step :
          {&Planner::continue_move, &Planner::heal, &Planner::vacate, &Planner::shed}) {
       for (Group& group : groups_)
@@ -104,6 +110,8 @@ void Planner::review_host(NodeId id, const ListedHost& listed) {
 void Planner::review_absence(NodeId id, const ListedHost& listed) {
   const Survey::Host& seen = survey_.hosts.at(id);
   const std::uint64_t silence = survey_.now - seen.heard_at;
+  // A host that joins again after the loss of its directory has a new ID. Without this rule, its
+  // groups would lack a replica for the whole grace period.
   const bool is_succeeded = silence >= rules_.steady_ticks && has_namesake(listed);
   const bool is_relisted = seen.replaced_at &&
                            survey_.now >= *seen.replaced_at + rules_.steady_ticks &&
@@ -145,6 +153,8 @@ void Planner::review_report(NodeId id, const ListedHost& listed, const HostRepor
   const ListedHost& given = report.self;
   plan_.overview.leaders[id] = 0;
   if (report.replicas == 0) plan_.overview.has_older_hosts = true;
+  // A host with groups that the cluster does not place must not count as empty. An operator would
+  // otherwise stop a retired host that those groups still need.
   if (!std::ranges::all_of(report.stored,
                            [this](GroupId each) { return survey_.groups.contains(each); })) {
     plan_.overview.with_other_groups.push_back(id);
@@ -167,7 +177,8 @@ void Planner::review_report(NodeId id, const ListedHost& listed, const HostRepor
   targets_.push_back(id);
 }
 
-/// So many hosts rarely die at once. More likely, this coordinator or a zone is cut off.
+/// Many hosts rarely die at once. More likely, this coordinator or a zone is cut off, and copying
+/// all their replicas would only load the remaining hosts.
 bool Planner::may_move() {
   auto& waiting = plan_.overview.waiting;
   const auto all = static_cast<std::size_t>(
@@ -187,8 +198,9 @@ bool Planner::may_move() {
 
 // --- the groups
 
-/// In a cluster that had groups before it had a list, they may lie on hosts that are not listed
-/// yet.
+/// If a cluster had groups before it had a list, their replicas may lie on hosts that are not
+/// listed yet. Such groups are only sought, because creating one again would give two groups with
+/// one ID.
 void Planner::begin() {
   plan_.overview.waiting.emplace_back("the first groups wait for the founding hosts");
   const bool has_history = std::ranges::any_of(survey_.hosts, [](const auto& each) {
@@ -218,7 +230,9 @@ void Planner::review_group(GroupId id, const Survey::Group& seen) {
     wait(id, "no listed host has a replica; run `raftkit-ctl add-group` if the group is a new one");
   } else if (next.stage == Stage::placed) {
     wait(id, "no leader has reported");
-    // The move of a group that has lost its quorum must not hold up the healing of the others.
+    // A move continues through an election, although no leader reports it, so it still counts
+    // against max_moves. It counts only for steady_ticks, because a group that has lost its quorum
+    // must not hold up the healing of the others.
     const auto goes_on = [&](const auto& move) {
       return move.first.first == id && survey_.now < move.second.seen_at + rules_.steady_ticks;
     };
@@ -252,7 +266,7 @@ void Planner::track(GroupId id, const Survey::Group& seen, const Hosts& voters) 
   groups_.push_back(std::move(group));
 }
 
-/// A founder that is down may be chosen, because the others are a quorum without it.
+/// A founder that is down may be chosen, provided that the others are a quorum without it.
 void Planner::choose_founders(GroupId id, ListedGroup group) {
   wait(id, "the founding needs enough hosts that report, and that have the backup if there is one");
   if (!are_hosts_known_) return;
@@ -286,6 +300,8 @@ void Planner::choose_founders(GroupId id, ListedGroup group) {
   plan_.change.placed[id] = std::move(group);
 }
 
+/// The founders come from the committed list, and never from this round's plan. Otherwise two
+/// coordinators could choose different founders, which would give two groups with one ID.
 void Planner::order_founding(GroupId id, const Survey::Group& seen) {
   const ListedGroup& group = list_.groups.at(id);
   for (const Member& founder : group.founders) {

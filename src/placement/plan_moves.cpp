@@ -14,6 +14,8 @@ using Kind = Order::Kind;
 
 std::size_t Planner::wanted(GroupId group) const {
   if (group != kHostListGroup) return rules_.replicas;
+  // Machines count instead of hosts. With one host for each core, several of five voters would
+  // otherwise share a machine, and fail together.
   const std::size_t machines = spread_.count_machines(active_);
   // In the zones a, a, a, b and c, three voters survive the loss of any zone, and five do not.
   const bool has_room_for_five =
@@ -30,13 +32,17 @@ bool Planner::is_broken_for(const Group& group, NodeId host, std::uint64_t ticks
          (list_.hosts.at(host).is_dead && !survey_.hosts.at(host).report);
 }
 
+/// is_broken_for() misses a replica that hangs, and each restart of a crash loop resets its time.
+/// Without this second rule, the cluster would replace neither.
 bool Planner::is_overdue(const Group& group, NodeId host) const {
   const auto trouble = survey_.troubles.find({group.id, host});
   return trouble != survey_.troubles.end() && trouble->second.seen_at == survey_.now &&
          trouble->second.ticks >= rules_.grace_ticks;
 }
 
-/// The host's report may be older than the leader's. A founder of the list listens before it runs.
+/// The host's report may be older than the leader's, so one report without the replica proves no
+/// loss. A member that has never run gets longer, because a founder of the list listens for five
+/// election timeouts before it starts its replica.
 bool Planner::has_lost(const Group& group, NodeId host) const {
   const auto member = std::ranges::find(group.seen->led.members, host, &SeenMember::host);
   const auto listed = list_.groups.find(group.id);
@@ -64,6 +70,8 @@ Planner::Hosts Planner::with_room(Hosts candidates,
 
 void Planner::order(Group& group, Kind kind, NodeId from, NodeId to) {
   group.is_busy = true;
+  // The order names the membership that it was made for, so that a late order of a deposed
+  // coordinator does no harm.
   plan_.orders[group.seen->leader].push_back(
       {kind, group.id, from, to, group.seen->led.members_since});
 }
@@ -83,7 +91,8 @@ void Planner::begin_move(Group& group, NodeId from, NodeId to) {
 
 // --- what must move
 
-/// The learner is the only record of a move, so it outlasts any kill.
+/// The learner is the only record of a move, so the move outlasts any kill. A second record in the
+/// list could disagree with the group after a kill.
 void Planner::continue_move(Group& group) {
   if (!group.move || group.seen->led.is_joint) return;
   const NodeId from = group.move->from;
@@ -93,6 +102,7 @@ void Planner::continue_move(Group& group) {
   const bool is_first_target = std::ranges::none_of(survey_.hosts, [&group](const auto& each) {
     return each.second.failed_at.contains(group.id);
   });
+  // The target gets some time to come back, so that a mere restart does not cancel the move.
   const bool has_failed =
       is_broken_for(group, to, std::min(3 * rules_.steady_ticks, rules_.grace_ticks)) ||
       (is_first_target && is_overdue(group, to));
@@ -106,6 +116,8 @@ void Planner::continue_move(Group& group) {
 void Planner::heal(Group& group) {
   if (group.is_busy) return;
   for (const NodeId host : group.voters) {
+    // The grace period lets a host reboot without any move. Waiting gains nothing if the host has
+    // lost the replica, or if an operator has retired the host.
     if (has_lost(group, host) || is_overdue(group, host) ||
         is_broken_for(group, host, list_.hosts.at(host).is_retired ? 0 : rules_.grace_ticks))
       return replace(group, host);
@@ -132,7 +144,8 @@ void Planner::replace(Group& group, NodeId from) {
   }
   if (!may_begin_move()) return;
   NodeId to = target_for(group, from, with_room(targets_, group, Room::Purpose::healing));
-  // A group that fails everywhere must not keep the others from healing.
+  // An avoided host is still the last resort. Otherwise one group whose moves fail on every host
+  // would keep all other groups from healing.
   if (to == NodeId{0})
     to = target_for(group, from, with_room(avoided_, group, Room::Purpose::healing));
   if (to != NodeId{0}) return begin_move(group, from, to);
@@ -150,6 +163,7 @@ void Planner::explain_lack_of_target(const Group& group, NodeId from) {
                 room_.has_moves() ? "other moves must end first"
                                   : "no host has room for a replica; add a host");
   }
+  // The advice to add a host would be wrong if a spare host only has to erase its old replica.
   const auto has_old_replica = [&](NodeId host) {
     return group.seen->stored_on.contains(host) && std::ranges::count(group.voters, host) == 0;
   };
@@ -162,6 +176,7 @@ void Planner::explain_lack_of_target(const Group& group, NodeId from) {
 /// It prefers the smallest replica that suffices, and otherwise the largest.
 void Planner::relieve(NodeId host) {
   if (!room_.is_above_limit(host)) return;
+  // Without this message, the status would look settled while the host is still above its limit.
   if (room_.excess_of(host) == 0)
     return say(host, " is low on disk space until it has erased the replicas that leave it");
   std::vector<Group*> own;
@@ -177,6 +192,7 @@ void Planner::relieve(NodeId host) {
     if (room_.excess_of(host) == 0 || !may_begin_move()) return;
     const Hosts others = without(group->voters, host);
     const NodeId to = target_for(*group, host, with_room(targets_, *group, Room::Purpose::other));
+    // The move must not crowd a zone, because the group might then not survive that zone's loss.
     if (to != NodeId{0} && spread_.crowding(to, others) <= spread_.crowding(host, others))
       begin_move(*group, host, to);
   }
@@ -197,8 +213,9 @@ NodeId Planner::most_crowded(const Group& group) {
   });
 }
 
-/// One host with a wrong value must not remove replicas once it coordinates, so all must agree. A
-/// group that had more voters before the cluster took it over keeps them.
+/// One host with a wrong value must not remove replicas once it coordinates, so all hosts must
+/// report the same value. A group that has more voters than most_replicas had them before the
+/// cluster took it over, and keeps them.
 void Planner::shed(Group& group) {
   const std::size_t voters = group.voters.size();
   const auto agrees = [this](NodeId host) {
@@ -227,15 +244,17 @@ void Planner::separate(Group& group, std::size_t zones) {
   const NodeId to = target_for(group, from, with_room(targets_, group, Room::Purpose::other));
   if (to != NodeId{0} && crowding_of(to, from) < crowding_of(from, from))
     return begin_move(group, from, to);
-  // The list of hosts is founded before the machines are known.
+  // The list of hosts is created before the machines are known. Its surplus voters on one machine
+  // would fail together, so the list gives them up.
   if (crowding_of(from, from) >= Spread::kClash && group.voters.size() > wanted(group.id))
     return order(group, Kind::remove, from);
   if (group.seen->stored_on.size() > group.voters.size())
     wait(group.id, "an old replica has yet to be erased");
 }
 
-/// The fullest voter that could give its replica to `to` at no cost to the zones, or 0. A
-/// difference of one replica stays, so an even cluster never moves anything.
+/// Returns the fullest voter that could give its replica to `to` at no cost to the zones, or 0. The
+/// giver needs two replicas more than `to`. With a difference of one, the hosts would only swap
+/// their loads, and the moves would never end.
 NodeId Planner::fullest_giver(const Group& group, NodeId to) {
   NodeId fullest{0};
   auto least_load = spread_.load[to] + 2;
@@ -276,6 +295,7 @@ bool Planner::even_out_one(Hosts& takers) {
       begin_move(*chosen->first, chosen->second, to);
       return true;
     }
+    // Without this reason, the status would look settled seconds before a move begins.
     if (chosen) wait(chosen->first->id, "an old replica has yet to be erased");
     if (lacks_room) return std::erase(takers, to) > 0;
   }
@@ -291,7 +311,8 @@ void Planner::even_out_leaders() {
     return each.works && !each.is_witness && survey_.now >= host.missed_at + rules_.steady_ticks &&
            host.report.value().can_take && !list_.hosts.at(each.host).is_retired;
   };
-  // A transfer that is under way would not be counted.
+  // The leader counts do not show a transfer that is under way, so planning from them could take
+  // too many leaders from one host.
   for (const auto& [id, seen] : survey_.groups) {
     if (std::ranges::any_of(seen.working,
                             [](const auto& each) { return each.second.kind == Kind::lead; }))
@@ -305,6 +326,7 @@ void Planner::even_out_leaders() {
     for (const SeenMember& member : group.seen->led.members) {
       if (leaders[member.host] < leaders[to] && may_lead(member)) to = member.host;
     }
+    // With a difference of one, the two hosts would only swap their counts in every round.
     if (leaders[from] < leaders[to] + 2) continue;
     --leaders[from];
     ++leaders[to];

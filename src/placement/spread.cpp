@@ -18,6 +18,8 @@ std::size_t Spread::crowding(NodeId host, const Hosts& others) const {
   return sum;
 }
 
+/// The hash only breaks ties. A choice by hash alone leaves some hosts more than 20 % from an even
+/// share, with 100 replicas for each host.
 NodeId Spread::best(GroupId group, const Hosts& candidates, const Hosts& others) {
   std::tuple<std::size_t, std::int64_t, std::uint64_t, NodeId> least{kClash, -1, 0, {}};
   for (const NodeId host : candidates)

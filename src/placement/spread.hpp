@@ -17,6 +17,8 @@ class Spread {
   /// Returns how badly a replica on `host` fits beside those on `others`. Each in the same zone
   /// counts 1, and each on the same host or machine kClash.
   [[nodiscard]] std::size_t crowding(NodeId host, const Hosts& others) const;
+  /// It exceeds any count of replicas in one zone, so that no gain in zones can put two replicas of
+  /// a group on one machine.
   static constexpr std::size_t kClash = 1'000;
 
   /// Returns the candidate that fits best beside `others`, and of those the one with the least

@@ -17,6 +17,8 @@ void Survey::take(const HostList& list, Round round, const Rules& rules) {
     Host& host = hosts.try_emplace(id, Host{{}, now, now}).first->second;
     const auto report = round.reports.find(id);
     const bool has_reported = report != round.reports.end();
+    // A founder's ID follows from its options, so only the store ID shows that another data
+    // directory answers. Only the origin shows that this directory is not part of a second cluster.
     const bool is_impostor = has_reported && listed.member.store != StoreId{0} &&
                              listed.member.store != report->second.self.member.store;
     if (!is_impostor && (has_reported || round.heard.contains(id))) host.heard_at = now;
@@ -32,7 +34,8 @@ void Survey::take(const HostList& list, Round round, const Rules& rules) {
   }
   note_broken();
   note_troubles(before, rules);
-  // A host measures its disk once in an election timeout. Without a leader, a move is only hidden.
+  // A host measures its disk only once in an election timeout, so a finished move is kept until the
+  // free space shows it. A group without a leader reports no move, although one may go on.
   std::erase_if(moves, [&](const auto& each) {
     const auto group = groups.find(each.first.first);
     return group == groups.end() || list.is_removed(group->first) ||
@@ -58,6 +61,7 @@ void Survey::take_report(NodeId host, const HostReport& report) {
     if (groups.contains(order.group)) groups.at(order.group).working[host] = order;
   }
   for (const auto& [id, led] : report.led) {
+    // A deposed leader may still report, and its view of the members is out of date.
     if (!groups.contains(id) || led.term <= groups.at(id).led.term) continue;
     groups.at(id).leader = host;
     groups.at(id).led = led;
@@ -75,9 +79,10 @@ void Survey::note_broken() {
   }
 }
 
-/// Kubernetes starts a pod that crashes at least every five minutes, and the grace is ten. So only
-/// a tenth of the grace without trouble counts as a recovery. A learner's snapshot may take any
-/// time.
+/// Kubernetes restarts a crashing pod at least every five minutes, and the default grace period is
+/// ten. If each start counted as a recovery, the pod would never be replaced, so a recovery takes a
+/// tenth of the grace period. A learner that has not run yet is exempt, because its snapshot may
+/// take any time.
 void Survey::note_troubles(std::uint64_t before, const Rules& rules) {
   for (const auto& [id, group] : groups) {
     // A long command keeps all replicas busy alike, and a new one would be no faster.

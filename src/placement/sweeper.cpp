@@ -36,7 +36,8 @@ void Sweeper::review() {
       erase(group, site_.catalog().member_of(group).value(), "its group is removed");
   }
 
-  // It has founded the list while the others were down, and they refuse that replica.
+  // This host has created a list of its own while the others were down. They refuse that replica,
+  // and it has committed nothing, so erasing it loses nothing.
   const auto list = site_.find(kHostListGroup);
   if (list != nullptr && site_.standing() == Site::Standing::replaced &&
       list->replica().driver().status().commit <= driver::kBootstrap.index)
@@ -46,6 +47,7 @@ void Sweeper::review() {
 void Sweeper::tick() {
   constexpr std::size_t most_at_once = 4;  // Each takes a thread.
   if (reviewed_ != site_.shared_list() || site_.now() % site_.timeout_ticks() == 0) review();
+  // An old poll does not prove that a host of the new history still runs.
   if (site_.now() >= polled_at_ + 3 * site_.timeout_ticks()) reporting_.clear();
   std::set<GroupId> hidden;
   for (const GroupId id : suspects_) {
@@ -59,10 +61,12 @@ void Sweeper::tick() {
   if (hidden != hidden_) site_.hide(hidden_ = std::move(hidden));
 }
 
-/// The replica may hold the only copy of acknowledged writes.
+/// The replica may hold the only copy of acknowledged writes, so the host saves it before erasing
+/// it.
 void Sweeper::set_aside(runtime::Group& group) {
   const GroupId id = group.id();
   const NodeId member = group.replica().member();
+  // An old replica of the list is erased at once, because it keeps the list from regaining voters.
   if (id == kHostListGroup) return erase(id, member, "a recovery has left it behind");
   const driver::Driver& own = group.replica().driver();
   if (own.applied_index() < own.status().commit) return;
@@ -86,6 +90,8 @@ void Sweeper::set_aside(runtime::Group& group) {
     // An operator may have recovered the group from this very replica meanwhile.
     if (site_.is_left_behind(id)) erase(id, member, "it is set aside");
   };
+  // All groups share one log, so a copy that took the log's reserve would stop all their commands
+  // on this host.
   if (!disk_.can_copy(id)) return done(Error(Errc::out_of_space, "the copy would fill the disk"));
   site_.setup().set_aside(group, site_.back_in_strand<Result<std::string>>(done));
 }
