@@ -41,13 +41,14 @@ std::string cause_of(error_code code, const NodeStatus& status) {
     return "the members are " + members_in(*status.membership);
   if (code == Errc::level_too_low)
     return "the level is " + std::to_string(status.membership->level) +
-           " until all members are upgraded and none holds it";
-  if (code == Errc::command_too_large) return "split it, or raise max_command_bytes on all members";
-  if (code == Errc::message_too_large) return "split it, or raise max_request_bytes";
-  if (code == Errc::overloaded) return "keep fewer calls open at a time";
+           " until all members are upgraded and none holds the level";
+  if (code == Errc::command_too_large)
+    return "split the command, or raise max_command_bytes on all members";
+  if (code == Errc::message_too_large) return "split the request, or raise max_request_bytes";
+  if (code == Errc::overloaded) return "make fewer concurrent calls";
   if (code == Errc::invalid_argument)
-    return "a command must not be empty, a new member needs a usable peer URL and on a host its "
-           "host, and most voters must hold data";
+    return "a command must not be empty, a new member needs a usable peer URL (and a host ID if "
+           "the group runs on hosts), and most voters must hold data";
   if (code == Errc::not_supported)
     return "the state machine, NodeOptions::answer or a member's release lacks what this call "
            "needs";

@@ -36,8 +36,9 @@ Result<Address> address_of(const std::string& directory) {
     if (errno == EACCES)
       return Error(Errc::io_error,
                    directory + " cannot be read: run as the member's user, or as root");
-    return Error(Errc::not_found,
-                 directory + " is not the data directory of a member: name that with --data-dir");
+    return Error(
+        Errc::not_found,
+        directory + " is not the data directory of a member: name the right one with --data-dir");
   }
   Address address{socket_name(directory, lock), lock.st_uid};
   if (address.name.size() < sizeof(sockaddr_un::sun_path)) return address;

@@ -102,7 +102,7 @@ Operation::Outcome Operation::dispatch() {
 
 Result<void> Operation::admit(const Verb& verb) const {
   if (!tool_.progress && verb.scope != Verb::Scope::group)
-    return Error(Errc::not_supported, "only the member's own socket takes " + word(0));
+    return Error(Errc::not_supported, "only the member's local socket accepts " + word(0));
   if (target_.host == nullptr && group() != GroupId{0})
     return Error(Errc::invalid_argument, "this member has only one group, so leave --group out");
   return target_.options.permit ? target_.options.permit(verb.name) : Result<void>();

@@ -8,7 +8,7 @@ namespace raftkit::control {
 
 namespace {
 
-constexpr const char* kWayPastRefusal = " If you mean to give those data up, add --discard-data";
+constexpr const char* kWayPastRefusal = " If you accept the loss of data, add --discard-data";
 
 }  // namespace
 
@@ -25,7 +25,7 @@ Result<std::vector<Member>> Operation::hosts_from(std::size_t first_word) const 
 Result<void> Operation::order(GroupId id, std::optional<ReplicaOptions> start) const {
   if (!target_.host->owns_replicas())
     return Error(Errc::not_supported,
-                 "this program starts and erases its replicas itself, so only it can do that");
+                 "this program starts and erases its replicas itself, so the tool cannot");
   const detail::Awaited<void> ended;
   target_.host->order(id, {std::move(start), {ended, target_.engine->executor()}});
   return ended.wait(stop_);
@@ -91,11 +91,11 @@ Operation::Outcome Operation::restore() {
     return Error(safe.error().code(), safe.error().message() + "." + kWayPastRefusal);
   if (target_.host->is_stored(group()))
     return Error(Errc::already_exists,
-                 *replica + " is in the way. Verify the backup with raftkit-inspect, and only " +
+                 *replica + " still exists. Verify the backup with raftkit-inspect, and only " +
                      "then run `raftkit-ctl erase --group " + word_for(group()) + "`");
   if (auto question =
           ask(*replica + " starts from " + word(1) +
-              ", which must be a backup of this very group. All later writes are lost, " +
+              ", which must be a backup of the same group. All later writes are lost, " +
               "also those on hosts that are only unreachable."))
     return *question;
   const SeedFactory seed = seed_from_backup(word(1), file_options());
@@ -127,7 +127,7 @@ Result<void> Operation::change_list(const placement::ListChange& wanted) const {
 
 Operation::Outcome Operation::pause() {
   return done(change_list({.paused = is("pause")}),
-              is("pause") ? "The placement is paused." : "The placement goes on.");
+              is("pause") ? "The placement is paused." : "The placement has resumed.");
 }
 
 Operation::Outcome Operation::add_group() {
@@ -166,7 +166,7 @@ Result<void> Operation::await_empty(NodeId host) const {
         std::ranges::find(status.hosts, host, [](const auto& each) { return each.member.id; });
     if (own == status.hosts.end() || own->is_empty) return {};
     if (!own->is_retired)
-      return Error(Errc::stopped, "another command has taken the retirement back");
+      return Error(Errc::stopped, "another command has cancelled the retirement");
     tool_.progress(
         "replicas left: " + std::to_string(own->replicas) +
         (status.moves.empty() && !status.waiting.empty() ? "; " + status.waiting.front() : ""));

@@ -13,7 +13,7 @@ namespace {
 
 /// `last` is the survivor's last entry, or 0 if no single one can be named.
 std::string loss_by_recovery(const ClusterView& view, Index last) {
-  return ". Acknowledged writes that it has not received" +
+  return ". Acknowledged writes that this member has not received" +
          (last == Index{0} ? "" : ", after entry " + std::to_string(last.value) + ",") +
          " are lost. The other members " +
          (view.placement ? "set their old data aside when they return."
@@ -48,7 +48,8 @@ Operation::Outcome Operation::hold_level() {
   return done(
       look_again() ? check_level(level) : Errc::stopped,
       view_.name_of(view_.self) + " holds the level at " + word(1) + " until it stops." +
-          (is_for_all ? " That covers only its own groups, so run this on every host." : ""));
+          (is_for_all ? " The hold covers only this host's groups, so run this on every host."
+                      : ""));
 }
 
 /// The list cannot keep the hold while a host runs raftkit 0.6.0.
@@ -117,7 +118,7 @@ Operation::Outcome Operation::back_up() {
   if (!is_of_all && disk.list(path))
     return Error(Errc::invalid_argument, path + " is a directory: name a file in it");
   if (disk.exists(is_of_all ? path + placement::kManifestName : path)) {
-    if (auto question = ask("What " + path + " holds now is replaced.")) return *question;
+    if (auto question = ask("The backup will overwrite " + path + ".")) return *question;
   }
   // A member that lags or is cut off must not replace a backup that has newer writes.
   const auto read_index = [this](auto token) { node_->async_read_index(std::move(token)); };
@@ -128,7 +129,7 @@ Operation::Outcome Operation::back_up() {
     return Error(Errc::no_leader,
                  view_.name_of(view_.self) +
                      " reaches no quorum, so the backup could lack newer writes or groups. Run "
-                     "this on another member, or add --stale to save what this one has");
+                     "this on another member, or add --stale to save this member's state anyway");
   return is_of_all ? back_up_cluster(path) : back_up_replica(path, is_current);
 }
 
@@ -176,21 +177,21 @@ Operation::Outcome Operation::repair() {
     if (member->host == view_.self || member->is_witness || (own != nullptr && !own->is_sound))
       return Error(Errc::invalid_argument,
                    word(1) +
-                       " cannot be the source: run this on the member that is wrong, and name one "
-                       "that is right");
+                       " cannot be the source: run this on the member with the wrong state, and "
+                       "name a healthy member with the correct state");
     source = member->id;
   }
   const NodeStatus status = node_->status();
   if (status.health == ReplicaHealth::sound &&
       (status.comparison == nullptr || !status.comparison->is_disputed()))
     return Error(Errc::invalid_argument,
-                 "this replica is sound, and no comparison disputes its state");
-  if (auto question =
-          ask("The state on " + view_.name_of(view_.self) + " is replaced by that of " +
-              (source ? word(1) : "another member") + ". Whatever only this copy has is lost."))
+                 "this replica is healthy, and no comparison disputes its state");
+  if (auto question = ask("The state on " + view_.name_of(view_.self) + " is replaced by that of " +
+                          (source ? word(1) : "another member") +
+                          ". Data that exist only in this copy are lost."))
     return *question;
   node_->repair(source);
-  return done({}, "The repair is ordered. `raftkit-ctl wait` returns when it has ended.");
+  return done({}, "The repair is requested. `raftkit-ctl wait` returns when the repair has ended.");
 }
 
 Operation::Outcome Operation::recover_groups(const std::vector<GroupId>& lost) {
@@ -233,7 +234,7 @@ Operation::Outcome Operation::recover() {
   return done(planned,
               subject +
                   " at its next start, and stops now. Start it again, unless its service manager "
-                  "does. To call this off, delete " +
+                  "does. To cancel the recovery, delete " +
                   target_.data_directory + "/member/recover first." + others);
 }
 

@@ -72,8 +72,8 @@ class Diagnosis {
         group.replicas.empty() ? outage_of(group) : group.newest.unchanged_seconds;
     if (group.newest.members.empty() && group.replicas.empty() && view_.list != nullptr &&
         !(view_.list->is_begun && id == kHostListGroup)) {
-      const Remedy remedy{"Start the founding hosts, or mend the connections to them."};
-      return note({Code::no_replica, {}, {id}, "no host that answers has founded it yet", remedy});
+      const Remedy remedy{"Start the founders, or fix the connections to them."};
+      return note({Code::no_replica, {}, {id}, "no host that answers has created it yet", remedy});
     }
     if (group.replicas.empty())
       return note({Code::no_replica, {}, {id}, {}, remedy_for_loss(id, group), seconds});
@@ -99,15 +99,16 @@ class Diagnosis {
   }
 
   [[nodiscard]] Remedy remedy_for_loss(GroupId id, const GroupView& group) const {
-    const std::string lead = "Start them. If they are gone for good, and not only cut off,";
+    const std::string lead =
+        "Start the missing voters. If they are gone for good, and not only cut off,";
     if (check_survivor(view_, id, view_.self)) return command(lead, "recover", {}, view_.self);
     for (const auto& [host, replica] : group.replicas) {
       if (check_survivor(view_, id, host)) return command(lead, "recover", {}, host);
     }
     if (!group.replicas.empty() || id == kHostListGroup) return {};
     return {
-        "Start a host that has one; `raftkit-ctl groups` names them. If they are gone for "
-        "good, run `raftkit-ctl restore BACKUP-FILE " +
+        "Start a host that has a replica; `raftkit-ctl groups` names those hosts. If they are gone "
+        "for good, run `raftkit-ctl restore BACKUP-FILE " +
         std::to_string(view_.list == nullptr ? 1 : view_.list->version.index.value) + " " +
         view_.word_for(view_.self) + " --group " + word_for(id) + "` with the group's backup."};
   }
@@ -137,12 +138,13 @@ class Diagnosis {
       return;
     if (own == nullptr && host.state == State::up && member.is_voter) {
       const Remedy remedy =
-          view_.placement ? Remedy{"The placement replaces it."}
-                          : removal("It cannot return as the same member, so", id, member.host);
+          view_.placement
+              ? Remedy{"The placement replaces the missing replica."}
+              : removal("The replica cannot return as the same member, so", id, member.host);
       note({Code::replica_missing, member.host, {id}, {}, remedy});
     } else if (member.problem != Errc{}) {
       const std::string why = make_error_code(member.problem).message();
-      note({Code::other, member.host, {id}, "the leader finds that it does not work: " + why});
+      note({Code::other, member.host, {id}, "the leader reports a fault of this member: " + why});
     } else if (member.is_voter && !view_.works(group, member) && view_.runs(group, member) &&
                view_.has_quorum(group) && (own != nullptr || group.has_leaders_report())) {
       const Seconds seconds = own == nullptr ? Seconds() : own->behind_seconds;
@@ -177,9 +179,11 @@ class Diagnosis {
     const bool is_owned = view_.hosts.at(host).details.owns_replicas;
     if (code == Code::replica_failed && is_owned)
       return command("Remove the cause, and", "restart", id, host);
-    if (code == Code::replica_stopped && is_owned) return command("So", "restart", id, host);
+    if (code == Code::replica_stopped && is_owned)
+      return command("To start the replica,", "restart", id, host);
     if (code == Code::replica_suspended && leader != NodeId{0})
-      return command("Copy its files if you want to analyse them, and", "repair", id, host);
+      return command(
+          "Copy the replica's files if you want to analyse them. Then", "repair", id, host);
     if (code == Code::replicas_differ && leader != NodeId{0} && leader != host) {
       const std::string lead = "If the state on " + view_.name_of(leader) + " is the right one,";
       return command(lead, "repair " + view_.word_for(leader), id, host);
@@ -187,7 +191,7 @@ class Diagnosis {
     if (code != Code::replica_outside || view_.placement) return {};
     return is_owned && weigh(view_, id, Step::erase, {host})
                ? command("If that lasts,", "erase", id, host)
-               : Remedy{"The program must erase it."};
+               : Remedy{"The program must erase the replica."};
   }
 
   void examine_host(NodeId id, const HostView& host) {
@@ -201,7 +205,7 @@ class Diagnosis {
     for (const auto& [from, link] : host.broken_links) {
       if (host.is_reached) {
         const std::string text = view_.name_of(from) + " cannot reach " + name + " (" + link.error +
-                                 "), although that is running";
+                                 "), although both are running";
         note({Code::link_down, id, {}, text, {}, link.seconds});
       }
       if (from == view_.self || &link == host.refusal() || host.broken_links.size() == 1)
@@ -223,9 +227,11 @@ class Diagnosis {
 
   [[nodiscard]] Remedy remedy_for_host(NodeId id, const std::vector<GroupId>& groups) const {
     const HostView& host = view_.hosts.at(id);
-    if (host.is_retired) return {"It is retired, so its replicas move when hosts can take them."};
+    if (host.is_retired)
+      return {"The host is retired, so its replicas move when other hosts can take them."};
     if (host.refusal() != nullptr)
-      return {"A process runs at its address, but the handshake fails. Mend that cause."};
+      return {
+          "A process runs at its address, but the handshake fails. Fix the cause of that error."};
     const std::string lead = "Start it. If it is gone for good,";
     if (view_.placement && can_change_list()) {
       const auto grace = view_.options.replace_after / std::chrono::seconds(1);

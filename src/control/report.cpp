@@ -132,7 +132,7 @@ HostReport report_of(runtime::Engine& engine,
     findings.push_back(
         {Code::two_histories,
          "the host at " + config::join(foreign->peer_urls) +
-             " belongs to another cluster that was founded with the same options",
+             " belongs to another cluster that was created with the same options",
          {},
          "Stop the hosts of the wrong cluster, and start them with empty data directories."});
   }

@@ -16,7 +16,7 @@ Error refusal(const std::string& why) {
 struct Remains {
   std::size_t voters = 0;
   std::set<NodeId> running;  ///< They can vote.
-  std::set<NodeId> working;  ///< They are also sound, and have caught up.
+  std::set<NodeId> working;  ///< They are also healthy, and have caught up.
   std::size_t copies = 0;    ///< of the newest data
 };
 
@@ -33,7 +33,7 @@ bool is_quorum(const ClusterView& view, const std::set<NodeId>& hosts, std::size
   });
 }
 
-/// Returns the hosts of the sound replicas that have the newest log.
+/// Returns the hosts of the healthy replicas that have the newest log.
 std::set<NodeId> newest_logs(const GroupView& group) {
   EntryId newest;
   std::set<NodeId> hosts;
@@ -71,7 +71,7 @@ Remains remains_of(const ClusterView& view,
     left.running.insert(host);
     left.working.insert(host);
   }
-  // Without a leader, nobody knows what is committed, so only the newest logs are sure to have it.
+  // Without a leader, the commit index is unknown, so only the newest logs are sure to reach it.
   if (group.leader == NodeId{0})
     left.copies = static_cast<std::size_t>(std::ranges::count_if(
         newest_logs(group), [&](NodeId each) { return !gone.contains(each); }));
@@ -87,10 +87,11 @@ Result<void> check_is_known(const ClusterView& view, NodeId id) {
                    " is still connected to a member, but does not report here: stop it, or try "
                    "again when the connection has ended");
   if (host.refusal() == nullptr) return {};
-  return refusal("a process runs at the address of " + view.name_of(id) +
-                 ", but the handshake fails (" + host.refusal()->error +
-                 "). Mend that. If that member was recovered, join it with an empty directory. If "
-                 "the process has none of the data, stop it first");
+  return refusal(
+      "a process runs at the address of " + view.name_of(id) + ", but the handshake fails (" +
+      host.refusal()->error +
+      "). Fix that error. If that member was recovered, join it with an empty directory. If "
+      "the process has none of the data, stop it first");
 }
 
 }  // namespace
@@ -116,7 +117,7 @@ Result<std::string> weigh(const ClusterView& view,
   const std::string facts =
       "Voters afterwards: " + std::to_string(left.voters) +
       ". Of those, these work: " + (working.empty() ? "none" : config::join(working)) +
-      ". Sound copies of the newest data: " + std::to_string(left.copies) + ".";
+      ". Healthy copies of the newest data: " + std::to_string(left.copies) + ".";
   if ((step == Step::remove || step == Step::add_voter) && !can_vote(now))
     return refusal(name + " has no quorum, so its members cannot change. See `raftkit-ctl status`");
   if (step != Step::stop && left.copies == 0 && now.copies > 0)
@@ -130,7 +131,7 @@ Result<std::string> weigh(const ClusterView& view,
 
 Result<void> check_survivor(const ClusterView& view, GroupId id, NodeId host) {
   const GroupView& lost = view.groups.at(id);
-  // Any host can found the list again, but none may still have a replica of it.
+  // Any host can create the list again, but none may still have a replica of it.
   const bool founds_list = id == kHostListGroup && lost.replicas.empty();
   if (lost.leader != NodeId{0} && view.has_quorum(lost))
     return refusal("the group has a leader, and needs no recovery");
@@ -143,7 +144,7 @@ Result<void> check_survivor(const ClusterView& view, GroupId id, NodeId host) {
   if (view.has_quorum(lost)) return refusal("the group has a quorum, and needs no recovery");
   const auto own = lost.replicas.find(host);
   if (own == lost.replicas.end() || !own->second.is_sound)
-    return refusal("there is no sound copy of the data here: run this on another survivor");
+    return refusal("there is no healthy copy of the data here: run this on another survivor");
   GroupView members = lost;
   std::erase_if(members.replicas, [](const auto& each) {
     return std::ranges::count(each.second.members, each.first, &MemberReport::host) == 0;
@@ -163,7 +164,7 @@ Result<void> check_restore(const ClusterView& view, GroupId id) {
   for (const auto& [host, other] : view.groups.at(id).replicas) {
     if (host == view.self || !other.is_sound || std::ranges::any_of(other.members, awaits_self))
       continue;
-    return refusal(view.name_of(host) + " has a sound replica up to entry " +
+    return refusal(view.name_of(host) + " has a healthy replica up to entry " +
                    to_string(other.last.index) +
                    ", which may be newer than the backup: recover the group there instead");
   }

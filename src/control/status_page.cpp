@@ -72,7 +72,7 @@ const std::string_view kPageHtml = R"html(<!doctype html>
 
 const std::string_view kPageScript = R"js("use strict";
 const ROWS = matchMedia("(max-width: 48rem)").matches ? 6 : 15;
-const STATES = {down: "serve no call", warn: "have a problem", moving: "move", calm: "are healthy"};
+const STATES = {down: "serve no call", warn: "have a problem", moving: "are moving", calm: "are healthy"};
 const MARKS = {critical: "\u2716", down: "\u2716", degraded: "\u25b2", warn: "\u25b2", silent: "\u25b2", warning: "\u25c6", moving: "\u25cf", calm: "\u25a0"};
 const byId = id => document.getElementById(id);
 let groups = [], unserved = new Set();

@@ -121,7 +121,7 @@ HttpResponse StatusPort::probe(const std::string& path) const {
   if (path == "/readyz" && own->start) return response(503, own->start->text + "\n");
   return path == "/livez" || still_serves(*own)
              ? response(200, "ok\n")
-             : response(503, "no replica here is sound and has a leader\n");
+             : response(503, "no replica here is healthy and has a leader\n");
 }
 
 }  // namespace raftkit::control

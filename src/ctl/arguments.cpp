@@ -18,7 +18,7 @@ using control::Verb;
 
 std::string help_text() {
   constexpr std::array headings = {"Commands that show the whole cluster:",
-                                   "Commands for a group, which any member passes on:",
+                                   "Commands for a group, which any member forwards:",
                                    "Commands for the member or host that you ask:",
                                    "Commands for a cluster that places its groups:"};
   std::string text = R"(usage: raftkit-ctl [--data-dir DIR] [OPTION...] [COMMAND [ARGUMENT...]]
@@ -28,9 +28,9 @@ member's user or as root. The default command is status.
 
   -d, --data-dir DIR  The member's --data-dir. Default: $RAFTKIT_DATA_DIR, $ETCD_DATA_DIR, or
                       default.etcd.
-  -g, --group ID      The group of a host, in decimal, or "hosts" for the list of hosts.
-  -w, --watch         Repeat a command that shows the cluster, once in a second.
-  -y, --yes           Do not ask before a command that can lose data. Refusals still hold.
+  -g, --group ID      The group to act on: a decimal ID, or "hosts" for the list of hosts.
+  -w, --watch         Repeat a command that shows the cluster, once a second.
+  -y, --yes           Do not ask before a command that can lose data. Safety checks still apply.
   --discard-data      Let erase or restore give up a quorum, or the newest data.
   --stale             Let backup save what this member has, although it reaches no quorum.
   --json              Print one line of JSON.

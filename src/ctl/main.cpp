@@ -141,7 +141,7 @@ ExitStatus print(const Arguments& given, const Result<Reply>& reply) {
   }
   std::string why = reply ? reply->text : reply.error().message();
   if (reply && reply->kind == Reply::Kind::question)
-    why = "nothing is done without --yes. With it: " + why;
+    why = "nothing is done without --yes. With --yes: " + why;
   if (given.request.is_json)
     std::cout << R"({"error":)" << base::json_string(why) << "}" << std::endl;
   std::cerr << "raftkit-ctl: " << why << '\n';
@@ -164,7 +164,7 @@ ExitStatus run(Arguments given) {
   }
   while (reply && reply->kind == Reply::Kind::question && ::isatty(STDIN_FILENO) != 0) {
     std::cerr << (given.request.is_confirmed ? "The facts have changed. " : "") << reply->text
-              << "\nType yes to go on: ";
+              << "\nType yes to continue: ";
     std::string answer;
     given.request.is_confirmed = std::getline(std::cin, answer) && answer == "yes";
     given.request.shown = reply->text;

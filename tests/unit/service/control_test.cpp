@@ -47,7 +47,7 @@ TEST_CASE("A program refuses single commands, also from another member, or turns
   CHECK_THAT(ctl(services, 1, {"wait"}), Contains("All is well") && Contains("unknown"));
   CHECK_THAT(ctl(services, 1, {"move-leader"}), Contains("not today"));
   CHECK_THAT(ctl(services, 2, {"status"}), Contains("no member answers"));
-  CHECK_THAT(ctl(services, 0, {"repair"}), Contains("is sound"));
+  CHECK_THAT(ctl(services, 0, {"repair"}), Contains("is healthy"));
   CHECK(requests == 0);
   for (std::size_t each = 0; each < 3; ++each)
     services.stop(each);
@@ -88,7 +88,7 @@ TEST_CASE("Only the sound survivor with the newest log may recover a group witho
   CHECK_THAT(obstacle_to_recovery(5, {ending(2, 9), ending(3, 5)}), Contains("has a newer log"));
   CHECK_THAT(obstacle_to_recovery(5, {ending(2, 5), ending(2, 6)}), Contains("has a newer log"));
   CHECK(obstacle_to_recovery(5, {ending(2, 5), damaged}).empty());
-  CHECK_THAT(obstacle_to_recovery(5, {damaged, ending(2, 5)}), Contains("no sound copy"));
+  CHECK_THAT(obstacle_to_recovery(5, {damaged, ending(2, 5)}), Contains("no healthy copy"));
   CHECK_THAT(obstacle_to_recovery(3, {ending(2, 5), ending(2, 5)}), Contains("needs no recovery"));
   CHECK(obstacle_to_recovery(3, {left_behind, left_behind}).empty());
 }

@@ -193,7 +193,7 @@ TEST_CASE("Without a quorum, the replica with the newest log may not be erased")
   CHECK_THAT(members.refusal(Step::erase, {kOne}), Contains("lose the newest data"));
   CHECK(members.refusal(Step::erase, {kTwo}).empty());
   CHECK_THAT(members.refusal(Step::remove, {kThree}), Contains("has no quorum"));
-  CHECK_THAT(message_of(check_restore(members.view(), {})), Contains("m2 has a sound replica"));
+  CHECK_THAT(message_of(check_restore(members.view(), {})), Contains("m2 has a healthy replica"));
 }
 
 TEST_CASE("A problem that another release reports is never taken for health") {
