@@ -323,12 +323,10 @@ void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
 }
 
 /// A new member waits with its commands, because its first snapshot could cover them and so hide
-/// their results. A member that removes itself waits too: the others may commit that and disconnect
-/// before it sees the entry, and then no refusal would reach it.
+/// their results.
 bool Driver::may_submit() const {
   if (life_.is_about_to_end(now_) || failover_.follows_departed_leader()) return false;
   if (leads()) return !awaits_time();
-  if (membership_requests_.awaits_own_removal()) return false;
   return has_been_member() ? !is_leaving(options_.self.id)
                            : !proposals_.has_commands_under_way(true);
 }

@@ -135,6 +135,7 @@ void Proposals::answer(Waiter& waiter, error_code code, Proposed proposed) {
   --pending_;
   pending_bytes_ -= waiter.bytes;
   if (waiter.is_placed) placed_bytes_ -= waiter.bytes;
+  if (waiter.bars_others) is_barred_ = false;
   if (code) ++failed_;
   waiter.handler(code, std::move(proposed));
 }
@@ -147,7 +148,7 @@ void Proposals::submit(RawNode& node, const std::set<NodeId>& connected) {
   const bool is_forwarding = role != Role::leader;
   if (is_forwarding && (now_ < refused_until_ || !connected.contains(*leader))) return;
   while (!queue_.empty()) {
-    if (is_forwarding && forwarded_bytes_ >= kMaxForwardedBytes) return;
+    if (is_forwarding && (is_barred_ || forwarded_bytes_ >= kMaxForwardedBytes)) return;
     std::vector<Queued> batch = take_batch(!is_forwarding);
     if (batch.empty()) return;
     SmallVector<Proposal, 1> proposals;
@@ -176,6 +177,7 @@ void Proposals::submit(RawNode& node, const std::set<NodeId>& connected) {
       for (const Queued& queued : batch)
         bytes += size_of(queued.proposal);
       forwarded_bytes_ += bytes;
+      is_barred_ = batch.front().waiter.bars_others = batch.front().terms.is_barrier;
       const std::uint64_t arrives_at = now_ + forwarded_bytes_ / kThinLinkBytesPerTick;
       forwarded_.emplace(next_sequence_++, Forwarded{*leader, std::move(batch), bytes, arrives_at});
     }
@@ -292,11 +294,6 @@ void Proposals::tick(bool has_leader, Term term, Index committed) {
     answer(item.second.waiter, Errc::commit_unknown);
     return true;
   });
-}
-
-bool Proposals::has_queued_change() const {
-  return std::ranges::any_of(
-      queue_, [](const Queued& each) { return each.proposal.type == EntryType::membership; });
 }
 
 bool Proposals::has_commands_under_way(bool has_leader) const {

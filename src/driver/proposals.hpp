@@ -42,6 +42,8 @@ struct ProposalTerms {
   /// For a caller that can repeat the proposal elsewhere. If this is not 0, the proposal ends with
   /// `commit_unknown` when a leader has not acknowledged its receipt for so long.
   std::uint32_t receipt_ticks = 0;
+  /// For a change of the membership. Once it is forwarded, nothing else is until it is answered.
+  bool is_barrier = false;
 };
 
 /// Each proposal is answered exactly once: with its result; as dropped, when it certainly never
@@ -109,7 +111,6 @@ class Proposals {
 
   [[nodiscard]] std::size_t pending() const { return pending_; }
   [[nodiscard]] bool has_queued() const { return !queue_.empty(); }
-  [[nodiscard]] bool has_queued_change() const;
   /// Returns whether a command is in a leader's log, or on its way there.
   [[nodiscard]] bool has_commands_under_way(bool has_leader) const;
   [[nodiscard]] bool awaits_result_up_to(Index last) const {
@@ -132,6 +133,7 @@ class Proposals {
     std::uint64_t patient_until = 0;
     bool is_command = false;
     bool is_placed = false;
+    bool bars_others = false;
   };
   struct Queued {
     Proposal proposal;
@@ -174,6 +176,7 @@ class Proposals {
   std::optional<Term> oldest_only_in_;  // at most the least `only_in` in the queue, if it has any
   std::map<std::uint64_t, Forwarded> forwarded_;  // by sequence
   std::size_t forwarded_bytes_ = 0;
+  bool is_barred_ = false;
   std::map<NodeId, ForwardTag> last_taken_;  // of those that others forwarded to this node
   std::uint64_t refused_until_ = 0;          // by the leader
   std::uint64_t pause_ = 1;                  // after its next refusal, in ticks

@@ -53,17 +53,13 @@ void MembershipRequests::propose(const MembershipChange& change, ProposeHandler 
   if (valid) valid = check_witness_support(change);
   if (valid) valid = check_copies(change);
   if (!valid) return proposals_.refuse(std::move(handler), valid.error().code());
-  const auto removes_self = [this](const MemberStep& step) {
+  // The others may commit this member's removal and disconnect before it sees the entry. A command
+  // that it had forwarded meanwhile would get no refusal, and end with commit_unknown.
+  const bool removes_self = std::ranges::any_of(change.steps, [this](const MemberStep& step) {
     return step.operation == MemberOperation::remove && step.member.id == state_.options().raft.id;
-  };
-  if (std::ranges::any_of(change.steps, removes_self)) {
-    ++own_removals_;
-    handler = [this, inner = std::move(handler)](error_code code, Proposed proposed) mutable {
-      --own_removals_;
-      inner(code, std::move(proposed));
-    };
-  }
-  proposals_.add({EntryType::membership, encode(change)}, std::move(handler));
+  });
+  proposals_.add(
+      {EntryType::membership, encode(change)}, std::move(handler), {.is_barrier = removes_self});
 }
 
 /// Once the group has a witness, Driver::admit() keeps older versions out.

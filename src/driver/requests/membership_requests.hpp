@@ -58,10 +58,6 @@ class MembershipRequests {
   void tick_promotions();
   void fail_all();
   [[nodiscard]] bool is_empty() const { return resignations_.empty() && promotions_.empty(); }
-  /// Returns whether this node has sent a proposal to remove itself, and lacks the outcome.
-  [[nodiscard]] bool awaits_own_removal() const {
-    return own_removals_ > 0 && !proposals_.has_queued_change();
-  }
 
  private:
   /// A change that takes this node's vote, and waits for the successor to be ready for it.
@@ -98,7 +94,6 @@ class MembershipRequests {
   const Ports& ports_;
   std::vector<Resignation> resignations_;
   std::vector<Promotion> promotions_;
-  std::uint32_t own_removals_ = 0;  // that are proposed and not answered
 };
 
 }  // namespace raftkit::driver

@@ -122,6 +122,24 @@ TEST_CASE("A member that has asked for its removal forwards nothing until it kno
   CHECK(answer->code == (is_removed ? make_error_code(Errc::stopped) : error_code()));
 }
 
+TEST_CASE("A command that is queued behind a member's own removal stays in the queue",
+          "[driver][removal]") {
+  Group group;
+  group.is_lost = [](const Envelope& each) { return each.to == NodeId{3}; };
+  group.node(3).on_peer({NodeId{1}, PeerState::disconnected});
+  group.request_change(3, {.steps = {{MemberOperation::remove, {NodeId{3}}}}});
+  const auto answer = group.propose(3, "a");
+  if (GENERATE(false, true))
+    group.request_change(3, {.steps = {{MemberOperation::remove, {NodeId{2}}}}});
+
+  group.node(3).on_peer({NodeId{1}, PeerState::connected});
+  group.tick_all(2);
+  REQUIRE_FALSE(group.node(1).membership()->contains(NodeId{3}));
+  group.node(3).end_stop();
+
+  CHECK(answer->code == Errc::stopped);
+}
+
 TEST_CASE("A member whose slow disk stores its removal and the commit at once forwards nothing",
           "[driver][removal]") {
   Group group;
