@@ -197,7 +197,8 @@ bool Memtables::has_unsealed_writes() {
 
 void Memtables::sync(Done done) {
   const Lock lock(pool_->mutex_);
-  waiters_.push_back({applied_, std::move(done)});
+  // The index is durable without its fold, which may not fit on the disk.
+  waiters_.push_back({{applied_.index, false}, std::move(done)});
   pool_->schedule(*this);
 }
 

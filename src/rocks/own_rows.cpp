@@ -86,6 +86,18 @@ Result<void> outcome_of(const rocksdb::Iterator& rows, const Result<void>& loade
   return loaded;
 }
 
+/// RocksDB may refuse a range beside a row cache, which a program can turn on after a kill. No
+/// range may begin at a row's key, because the two would share the memtable's hint for insertions.
+rocksdb::Status delete_journal(const OpenDatabase& database, rocksdb::WriteBatch& batch) {
+  if (database.settings().database.row_cache == nullptr)
+    return batch.DeleteRange(database.own(), kJournalPrefix, kAfterJournal);
+  const auto rows = rows_of(database);
+  rocksdb::Status status;
+  for (rows->Seek(kJournalPrefix); status.ok() && is_in_journal(*rows); rows->Next())
+    status = batch.Delete(database.own(), rows->key());
+  return status.ok() ? rows->status() : status;
+}
+
 Error missing_journal(const OpenDatabase& database) {
   return {Errc::corrupt_data, database.directory() + " has lost the journal of its sessions"};
 }
@@ -171,7 +183,7 @@ Result<Position> OwnRows::complete(const OpenDatabase& database,
                                    Index index,
                                    std::optional<Applied> request) {
   constexpr std::size_t large_answer_bytes = 1'024;
-  // A large answer would be written twice. RocksDB cannot delete a range beside a row cache.
+  // A large answer would be written twice. With a row cache, each row would need a deletion.
   const bool needs_no_journal = !request || request->answer.size() > large_answer_bytes ||
                                 database.settings().database.row_cache != nullptr;
   if (position_.is_folded ? needs_no_journal : journal_bytes_ >= kMostJournalBytes)
@@ -189,8 +201,7 @@ Result<Position> OwnRows::fold(const OpenDatabase& database,
                                rocksdb::WriteBatch& batch,
                                Index index) const {
   auto status = batch.Put(database.own(), kAppliedKey, to_string(index));
-  if (status.ok() && !position_.is_folded)
-    status = batch.DeleteRange(database.own(), kJournalPrefix, kAfterJournal);
+  if (status.ok() && !position_.is_folded) status = delete_journal(database, batch);
   for (const auto& [key, value] : sessions_.changes()) {
     if (!status.ok()) break;
     status = value ? batch.Put(database.own(), kSessionPrefix + key, *value)

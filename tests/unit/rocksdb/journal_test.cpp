@@ -147,6 +147,7 @@ TEST_CASE("A sync stores no journal, but needs no disk space for one that is sto
   state.apply({numbered(2)});
   state.compact();
   state.disk.free = 0;
+  if (GENERATE(false, true)) state.capture();
 
   CHECK(must(state.sync()) == Index{3});
 }
