@@ -184,16 +184,6 @@ std::optional<Stamp> find_stamp(std::string_view bytes) {
   return stamp;
 }
 
-/// Returns `before`, the fields that `write` adds, and `after`, with a single allocation.
-template <class Write>
-Bytes with_fields(std::string_view before, const Write& write, std::string_view after) {
-  thread_local std::string memory;
-  base::ProtoWriter fields(std::move(memory));
-  write(fields);
-  memory = fields.take();
-  return sessions::concatenate({before, memory, after});
-}
-
 /// Part of `whole`, which `part` must point into.
 Bytes slice_of(const Bytes& whole, std::string_view part) {
   if (part.empty()) return {};
@@ -230,16 +220,17 @@ Result<Bytes> encode_session_request(const SessionRequest& request, std::uint64_
   if (auto fits = std::visit([](const auto& its) { return check(its); }, request); !fits)
     return std::move(fits).error();
   const Fields fields = std::visit([](const auto& its) { return fields_of(its); }, request);
-  const auto write = [&](base::ProtoWriter& head) {
-    head.varint(1, fields.kind);
-    head.varint(2, cluster_time);
-    head.varint(3, fields.session);
-    head.varint(4, fields.sequence);
-    head.varint(5, fields.first_unanswered);
-    fields.options.write(head);
-    if (!fields.command.empty()) head.text_head(kContentField, fields.command.size());
-  };
-  return with_fields(std::string(kMagic) + static_cast<char>(kVersion), write, fields.command);
+  base::ProtoWriter head;
+  head.varint(1, fields.kind);
+  head.varint(2, cluster_time);
+  head.varint(3, fields.session);
+  head.varint(4, fields.sequence);
+  head.varint(5, fields.first_unanswered);
+  fields.options.write(head);
+  if (!fields.command.empty()) head.text_head(kContentField, fields.command.size());
+  constexpr auto kVersionByte = static_cast<char>(kVersion);
+  return sessions::concatenate(
+      {kMagic, std::string_view(&kVersionByte, 1), head.bytes(), fields.command});
 }
 
 Result<Bytes> encode_plain_command(Bytes command, std::uint64_t cluster_time) {
@@ -366,13 +357,12 @@ std::optional<StampedSessionRequest> decode_committed_request(const Bytes& paylo
 }
 
 Bytes encode_answer(const SessionAnswer& answer) {
+  base::ProtoWriter head;
+  head.varint(1, static_cast<std::uint64_t>(answer.status));
+  head.varint(2, answer.index.value);
   const std::string_view response = answer.response.view();
-  const auto write = [&](base::ProtoWriter& head) {
-    head.varint(1, static_cast<std::uint64_t>(answer.status));
-    head.varint(2, answer.index.value);
-    if (!response.empty()) head.text_head(kContentField, response.size());
-  };
-  return with_fields({}, write, response);
+  if (!response.empty()) head.text_head(kContentField, response.size());
+  return concatenate({head.bytes(), response});
 }
 
 std::optional<std::uint64_t> stamp_of(const Bytes& payload) {
@@ -382,10 +372,10 @@ std::optional<std::uint64_t> stamp_of(const Bytes& payload) {
 
 Bytes with_stamp(const Bytes& request, std::uint64_t cluster_time) {
   const std::string_view bytes = request.view();
-  return with_fields(
-      bytes.substr(0, Stamp::kOffset),
-      [cluster_time](base::ProtoWriter& time) { time.varint(2, cluster_time); },
-      bytes.substr(find_stamp(bytes).value().end));
+  base::ProtoWriter time;
+  time.varint(2, cluster_time);
+  return concatenate(
+      {bytes.substr(0, Stamp::kOffset), time.bytes(), bytes.substr(find_stamp(bytes).value().end)});
 }
 
 Bytes concatenate(std::initializer_list<std::string_view> parts) {

@@ -189,12 +189,11 @@ void StoredTable::on_stored() {
 
 /// No session keeps the answer to a plain command.
 Bytes StoredTable::note_of(Applied applied) {
-  static const Bytes no_answer = encode_answer({SessionStatus::applied, {}, {}});
   if (!applied.request) return Bytes::copy_of(kNoteOfMalformed);
   auto& [request, cluster_time] = *applied.request;
-  if (Bytes* const command = command_in(request))
-    *command =
-        std::holds_alternative<PlainCommand>(request) ? no_answer : std::move(applied.answer);
+  if (std::holds_alternative<PlainCommand>(request))
+    applied.answer = encode_answer({SessionStatus::applied, {}, {}});
+  if (Bytes* const command = command_in(request)) *command = std::move(applied.answer);
   return encode_session_request(request, cluster_time).value();
 }
 
