@@ -217,7 +217,7 @@ std::shared_ptr<runtime::Group> Site::find(GroupId group) const {
 
 std::optional<std::uint32_t> Site::version_of(GroupId group, const Bytes& command) const {
   const auto found = engine_.find(group);
-  if (found == nullptr || !found->has_versions()) return std::nullopt;
+  if (command.empty() || found == nullptr || !found->has_versions()) return std::nullopt;
   const auto logged = found->clock() == nullptr ? command : encode_plain_command(command, 0);
   const auto version = logged ? found->version_of(*logged) : logged.error();
   return version ? std::optional(*version) : std::nullopt;

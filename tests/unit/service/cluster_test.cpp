@@ -88,6 +88,28 @@ TEST_CASE(
   count_to(second, 4);
 }
 
+TEST_CASE("An empty command is refused before the program is asked for its version") {
+  struct Inspecting final : CounterMachine {
+    explicit Inspecting(std::atomic<bool>& flag) : has_seen_empty(flag) {}
+    [[nodiscard]] CommandVersions command_versions() const override {
+      return {.newest = 1, .of = [this](const auto& command) {
+                if (command.empty()) has_seen_empty = true;
+                return 0U;
+              }};
+    }
+    std::atomic<bool>& has_seen_empty;
+  };
+  std::atomic<bool> has_seen_empty = false;
+  Cluster cluster(1);
+  cluster.placement.replicas = 1;
+  cluster.machine = [&](const auto&) { return std::make_unique<Inspecting>(has_seen_empty); };
+  const Service& host = cluster.add(0);
+  must(host.propose(Bytes::copy_of("a")));
+
+  CHECK(error_of(host.propose({})) == Errc::invalid_argument);
+  CHECK_FALSE(has_seen_empty);
+}
+
 TEST_CASE("A host that is not listed yet still joins if it restarts before the others") {
   Cluster cluster(2);
   cluster.add(0);
