@@ -41,8 +41,8 @@ struct PlacementOptions {
   /// existing cluster needs them, if it has lost or retired its founding hosts.
   std::vector<Member> founders = {};
   /// The percentage of its disk, from 1 to 100, above which a host gets no replicas and gives some
-  /// up. On a disk that it shares, a host needs no more free space than its own data take, or 1
-  /// GiB.
+  /// up. On a large disk, a host keeps no more space free than its own data take, or 1 GiB if that
+  /// is more.
   std::uint32_t max_disk_use = 85;
   /// Peer URLs, separated by commas, at which hosts of the cluster can be found. A name may stand
   /// for all of them. A new host that --initial-cluster does not name joins through these URLs, so

@@ -73,8 +73,8 @@ Result<std::string> list_text(const YAML::Node& node) {
   return join(items);
 }
 
-/// etcd's files have nanoseconds. But nobody means less than a millisecond, or a small number that
-/// is less than a ten-thousandth of the default. The value of an ignored option does no harm.
+/// etcd's files have nanoseconds. But a user never means less than a millisecond, or a small number
+/// that is less than a ten-thousandth of the default. The value of an ignored option does no harm.
 Result<std::string> bare_duration(const std::string& number, const OptionRow& row) {
   using std::chrono::milliseconds;
   if (row.option.scope == OptionScope::never) return number + "ns";
