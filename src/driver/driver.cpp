@@ -71,7 +71,11 @@ Driver::Driver(const DriverOptions& options,
   publication_.hold_level(options.lowest_hold());
   payload_limits_.review();
   if (options.clock != nullptr) {
-    options.clock->begin(last_entry());
+    // The commands behind lost entries return with the repair, so the time must hold for them too.
+    const LoadedLog* const whole = recovered.lost ? &recovered.lost->log : nullptr;
+    options.clock->begin(whole == nullptr
+                             ? last_entry()
+                             : EntryId{term_of(*whole, whole->last).value_or(Term()), whole->last});
     proposals_.set_stamp([this](Proposal& proposal) { stamp(proposal); });
   }
   if (recovered.promise_milliseconds > options.self.settings.promise_milliseconds)

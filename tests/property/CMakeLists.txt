@@ -50,6 +50,9 @@ raftkit_test(property/simulated_wakeup COMMAND $<TARGET_FILE:raftkit-sim> --grou
 # A replica returns to an image in which it was alone, and writes more than the grown group.
 raftkit_test(property/simulated_sole_image COMMAND $<TARGET_FILE:raftkit-sim> --groups --unequal --seed 154757431887383)
 
+# While a replica repairs its log, a faster member that lacks its last command tells it the time.
+raftkit_test(property/simulated_time_in_repair COMMAND $<TARGET_FILE:raftkit-sim> --damage --unequal --seed 3548538878)
+
 # Hosts that own their replicas, and moves between them.
 raftkit_test(property/simulated_moves COMMAND $<TARGET_FILE:raftkit-sim> --owned --first {seed} --seeds ${simulation_seeds} --jobs 2)
 
