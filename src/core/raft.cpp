@@ -223,11 +223,13 @@ void Raft::answer_stale(const Envelope& envelope) {
     return;
   }
   const auto* vote = std::get_if<VoteRequest>(&envelope.message);
-  if (vote != nullptr && (vote->kind == VoteKind::pre_vote || options_.is_witness)) {
-    // Silence would leave a group without progress whose members are in different terms. A witness
-    // never campaigns, so only its answers can tell a candidate its term. (W10)
+  if (vote == nullptr) return;
+  // Silence would leave a group without progress whose members are in different terms. Only an
+  // answer can tell a candidate the term of a node whose own campaigns do not reach it, such as a
+  // witness (W10), or a voter that has missed the candidate's addition.
+  const bool never_asks_it = !is_promotable() || !membership_->is_voter(envelope.from);
+  if (vote->kind == VoteKind::pre_vote || (never_asks_it && !leader()))
     refuse_vote(envelope.from, vote->kind);
-  }
 }
 
 Result<void> Raft::step(Envelope&& envelope) {

@@ -230,6 +230,26 @@ TEST_CASE("A message of an older term changes nothing", "[core][election][thesis
   CHECK(bench.status().commit == Index{1});
 }
 
+TEST_CASE("A candidate of an older term hears the term of a voter that does not know it",
+          "[core][election]") {
+  CoreBench bench({.term = 5});
+  const std::uint64_t candidate = GENERATE(2U, 9U);
+  const bool has_leader = GENERATE(false, true);
+  if (has_leader) REQUIRE(bench.receive(3, 5, HeartbeatRequest{}));
+  bench.run();
+  bench.take_sent();
+
+  REQUIRE(bench.receive(candidate, 4, VoteRequest{VoteKind::election, at(4, 9)}));
+  bench.run();
+
+  const auto sent = bench.take_sent();
+  REQUIRE(sent.size() == (candidate == 9 && !has_leader ? 1 : 0));
+  for (const Envelope& each : sent) {
+    CHECK(each.term == Term{5});
+    CHECK_FALSE(std::get<VoteResponse>(each.message).granted);
+  }
+}
+
 TEST_CASE("A leader that is told to campaign goes on leading in its term", "[core][election]") {
   CoreBench bench;
   bench.lead();
