@@ -127,7 +127,7 @@ int main(int argc, char** argv) try {
   auto urls = config::parse_url_list("http://localhost:8080").value();
   config::OptionTable table({.name = "jobs", .version_text = "1\n", .environment_prefix = "JOBS_"});
   config::add_member_options(table, options.member);
-  table.add("listen-client-urls", "URL to listen on for client requests.", config::bind(urls));
+  table.add_flag("listen-client-urls", "URL to listen on for client requests.", config::bind(urls));
   const auto start = raftkit::start_program(table, options.member, argc, argv);
   if (start.exit_status) return *start.exit_status;
 

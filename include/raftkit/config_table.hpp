@@ -80,7 +80,7 @@ class OptionTable {
   /// parse() fail with its description.
   void add(Option option, std::unique_ptr<OptionValue> value);
   /// Adds an option that has only a name and a help text, under the heading "Program".
-  void add(std::string name, std::string help, std::unique_ptr<OptionValue> value) {
+  void add_flag(std::string name, std::string help, std::unique_ptr<OptionValue> value) {
     add({std::move(name), "Program", std::move(help)}, std::move(value));
   }
   /// Checks run in the order of their addition until one refuses.

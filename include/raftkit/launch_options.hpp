@@ -209,7 +209,7 @@ struct ProgramStart {
 /// Does the same for a member with flags of its own, which `add_flags` adds to the table:
 ///
 ///     start_program(options, argc, argv, [&](config::OptionTable& table) {
-///       table.add("port", "Port for clients.", config::bind(port, {1, 65535}));
+///       table.add_flag("port", "Port for clients.", config::bind(port, {1, 65535}));
 ///     });
 [[nodiscard]] std::optional<int> start_program(
     LaunchOptions& options,

@@ -59,7 +59,7 @@ TEST_CASE("A program adds its own flags to etcd's") {
   const std::array words = {"queue", "--name=seven", "--port=80", "--log-level=error"};
   CHECK_FALSE(start_program(
       options, static_cast<int>(words.size()), words.data(), [&](config::OptionTable& table) {
-        table.add("port", "Port for clients.", config::bind(port, {1, 65535}));
+        table.add_flag("port", "Port for clients.", config::bind(port, {1, 65535}));
       }));
   CHECK(options.member.name == "seven");
   CHECK(port == 80);
