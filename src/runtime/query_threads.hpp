@@ -25,7 +25,7 @@ class QueryThreads {
 
    private:
     std::atomic<bool> is_closed_ = false;
-    std::shared_mutex mutex_;  // Each running job holds it.
+    std::shared_mutex mutex_;  // It guards the running jobs against close().
   };
 
   explicit QueryThreads(base::Scheduler* scheduler) : scheduler_(scheduler) {}
