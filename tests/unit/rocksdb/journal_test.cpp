@@ -174,7 +174,7 @@ TEST_CASE("After a failed flush, the journal and a fold within it are written ag
   const Index before = must(state.machine->applied_index());
   state.files.is_full = true;
   state.capture();
-  CHECK_FALSE(state.sync().has_value());
+  CHECK_THROWS(state.compact());
 
   state.files.is_full = false;
   state.apply({numbered(3)});
