@@ -353,7 +353,9 @@ std::uint64_t ReplicaOwner::patience_ticks() const {
 }
 
 void ReplicaOwner::doubt(const ReplicaId& replica, const driver::StoredMember& known) {
-  hub::Notice& inquiry = doubts_.try_emplace(replica.group, Doubt{{}, now_}).first->second.inquiry;
+  Doubt& own = doubts_.try_emplace(replica.group, Doubt{{}, now_}).first->second;
+  own.is_unlisted = !known.is_witness.has_value();
+  hub::Notice& inquiry = own.inquiry;
   if (inquiry.from != replica.member)
     inquiry = {hub::NoticeKind::inquire, replica.group, replica.member, {}};
   inquiry.term = known.hard_state.term;
@@ -383,7 +385,7 @@ void ReplicaOwner::on_status(const NodeStatus& status) {
 
 void ReplicaOwner::doubt(const NodeStatus& status) {
   doubt({status.group, status.id},
-        {{status.term, {}, status.commit}, status.membership->founding_digest, {}});
+        {{status.term, {}, status.commit}, status.membership->founding_digest, false});
   add_mark(doubts_.at(status.group).inquiry,
            core::mark_at(status.membership->lineage, status.commit),
            status.applied);
@@ -461,6 +463,8 @@ void ReplicaOwner::tick() {
     const std::uint64_t pause = is_urgent ? 3 * election_ticks : patience_ticks();
     if (now_ < doubt.since + pause) continue;
     doubt.since = now_;
+    // It can neither run to be set aside nor survive a recovery, so it asks as an empty one does.
+    if (doubt.is_unlisted && is_superseded(doubt)) doubt.inquiry.index = Index{0};
     if (const auto running = engine_.find(group)) {  // It may have replayed its log since.
       const driver::Driver& own = running->replica().driver();
       add_mark(doubt.inquiry,
@@ -472,14 +476,17 @@ void ReplicaOwner::tick() {
   restart_refused();
 }
 
+bool ReplicaOwner::is_superseded(const Doubt& doubt) const {
+  return manager_.layer_ != nullptr &&
+         manager_.layer_->era_of(doubt.inquiry.group) > driver::era_of(doubt.inquiry.term);
+}
+
 /// After a recovery, no member can prove a removal from the old history. The placement sets such a
 /// replica aside, for which it must run.
 void ReplicaOwner::restart_refused() {
   std::vector<ReplicaId> refused;
   for (auto& [group, doubt] : doubts_) {
-    if (!doubt.is_refused || manager_.layer_ == nullptr ||
-        manager_.layer_->era_of(group) <= driver::era_of(doubt.inquiry.term))
-      continue;
+    if (!doubt.is_refused || !is_superseded(doubt)) continue;
     doubt.is_refused = false;
     refused.push_back({group, doubt.inquiry.from});
   }

@@ -76,8 +76,9 @@ class ReplicaOwner {
   /// A stored replica that does not take part in its group, and may have missed its removal.
   struct Doubt {
     hub::Notice inquiry;
-    std::uint64_t since = 0;  // the tick of the last inquiry, or at which the doubt began
-    bool is_refused = false;  // It has stopped, because its members take it for removed.
+    std::uint64_t since = 0;   // the tick of the last inquiry, or at which the doubt began
+    bool is_refused = false;   // It has stopped, because its members take it for removed.
+    bool is_unlisted = false;  ///< its own log does not have it as a member
   };
   /// The restarts of a replica that has failed. The times are in ticks.
   struct Restarts {
@@ -108,6 +109,8 @@ class ReplicaOwner {
   void destroy(GroupId group, const std::function<void()>& then);
   void release_stopped();
   void restart_failed();
+  /// Returns whether a recovery has begun a later history than that of the replica.
+  [[nodiscard]] bool is_superseded(const Doubt& doubt) const;
   void restart_refused();
   void in_background(std::function<void()> work, std::function<void()> then);
   void doubt(const ReplicaId& replica, const driver::StoredMember& known);
