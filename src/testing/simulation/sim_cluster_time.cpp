@@ -29,8 +29,9 @@ void SimClusterTime::applied(const driver::ApplyBatch& batch) {
   for (const Command& command : batch.commands) {
     const auto appended = appended_at_.find({command.id.index, command.id.term});
     const auto given = sessions::stamp_of(command.payload);
+    state_time_ = std::max(state_time_, given.value_or(0));
     if (appended == appended_at_.end() || !given) continue;
-    const Stamp stamp{appended->second, std::max(*given, latest_.value_or(Stamp()).cluster_time)};
+    const Stamp stamp{appended->second, state_time_};
     const std::int64_t excess = static_cast<std::int64_t>(stamp.cluster_time) -
                                 time_at(tightest_, stamp.true_time, fastest_percent);
     require(!latest_ || excess <= rounding,

@@ -31,6 +31,7 @@ class SimClusterTime {
  private:
   std::map<std::pair<Index, Term>, SimTime> appended_at_;
   Index checked_;
+  std::uint64_t state_time_ = 0;  // Commands whose true time is unknown advance it too.
   std::optional<Stamp> latest_;
   Stamp tightest_{};  // From it, the fastest clock leads to the earliest time.
 };

@@ -189,7 +189,10 @@ void damage_all_copies(SimWorld& world, SimGroup& group) {
     return std::ranges::all_of(copies, is_repairing);
   });
   world.run_for(seconds(5));
-  require(std::ranges::all_of(copies, is_repairing), "damage: a copy is repaired without a source");
+  const bool is_stuck = std::ranges::all_of(copies, is_repairing);
+  // One of two copies may take an older snapshot, which the other has sent before it noticed. (R3)
+  if (!is_stuck && !group.is_on_disk && copies.size() == 2) return;
+  require(is_stuck, "damage: a copy is repaired without a source");
   require_refusals(world, group);
 }
 
