@@ -37,7 +37,7 @@ class UniqueFunction<void(Args...)> {
   };
   template <class Callable>
   struct Model final : Held {
-    explicit Model(Callable held) : callable(std::move(held)) {}
+    explicit Model(Callable&& held) : callable(std::move(held)) {}
     void call(Args... args) override { callable(std::forward<Args>(args)...); }
     Callable callable;
   };

@@ -275,10 +275,11 @@ bool PeerLink::reserve(MessageClass kind, std::size_t size) {
 template <class Kind>
 std::optional<Kind> PeerLink::take(MessageClass message_class) {
   Queue& source = queue(message_class);
-  if (source.messages.empty()) return std::nullopt;
-  Kind* const first = std::get_if<Kind>(&source.messages.front().message);
-  if (first == nullptr) return std::nullopt;
-  std::optional<Kind> taken(std::move(*first));
+  Kind* const first =
+      source.messages.empty() ? nullptr : std::get_if<Kind>(&source.messages.front().message);
+  std::optional<Kind> taken;  // Every path returns it, so that it is not moved again.
+  if (first == nullptr) return taken;
+  taken.emplace(std::move(*first));
   source.bytes -= source.messages.front().bytes;
   source.messages.pop_front();
   const bool half_empty = queue(MessageClass::bulk).bytes <= options_.max_bulk_bytes / 2 &&
