@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <ranges>
 #include <string_view>
 
 namespace raftkit::rocks {
@@ -27,8 +26,9 @@ class JournalKey {
  public:
   explicit JournalKey(Index index) {
     std::ranges::copy(kJournalPrefix, bytes_.begin());
-    for (char& byte : bytes_ | std::views::reverse | std::views::take(kIndexBytes))
-      byte = static_cast<char>(std::exchange(index.value, index.value >> 8U) & 0xFFU);
+    std::generate_n(bytes_.rbegin(), kIndexBytes, [&index] {
+      return static_cast<char>(std::exchange(index.value, index.value >> 8U) & 0xFFU);
+    });
   }
 
   [[nodiscard]] static Index index_of(const rocksdb::Slice& key) {

@@ -19,6 +19,7 @@ struct Position {
   Index index;
   bool is_folded = true;
 
+  // NOLINTNEXTLINE(readability-implicit-bool-conversion): the compiler's comparison of is_folded
   friend auto operator<=>(const Position&, const Position&) = default;
 };
 

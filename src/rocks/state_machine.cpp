@@ -20,7 +20,6 @@ namespace {
 
 using rocks::OpenDatabase;
 using rocks::OwnRows;
-using rocks::Position;
 
 void throw_on_error(const Result<void>& result) {
   if (result) return;
