@@ -104,8 +104,13 @@ void Driver::propose(Bytes command, ProposeHandler handler, const ProposalTerms&
 }
 
 void Driver::read_index(ReadHandler handler, detail::CallPtr call) {
+  if (life_.takes_requests() && is_witness())
+    return reads_.refuse(std::move(handler), Errc::is_witness);
+  read_membership(std::move(handler), std::move(call));
+}
+
+void Driver::read_membership(ReadHandler handler, detail::CallPtr call) {
   if (!life_.takes_requests()) return reads_.refuse(std::move(handler), Errc::stopped);
-  if (is_witness()) return reads_.refuse(std::move(handler), Errc::is_witness);
   if (!is_sound()) return reads_.refuse(std::move(handler), Errc::damaged);
   reads_.add(std::move(handler), std::move(call));
 }

@@ -66,6 +66,8 @@ class Driver final : public DriverState,
 
   void propose(Bytes command, ProposeHandler handler, const ProposalTerms& terms = {});
   void read_index(ReadHandler handler, detail::CallPtr call = {}) override;
+  /// As read_index(), for a caller that reads only membership(). A witness has that too.
+  void read_membership(ReadHandler handler, detail::CallPtr call = {});
   /// Answered with the applied index once it has reached `index`. Errors: timed_out · overloaded ·
   /// stopped.
   void wait_applied(Index index,

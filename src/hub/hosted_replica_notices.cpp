@@ -198,6 +198,7 @@ void HostedReplica::invite(const Peer& peer) {
 
 /// The sender's addition was committed before it asked, and IDs are not reused. A linearizable read
 /// that does not list it therefore proves its removal. That holds only within one history.
+/// A witness answers too, because it may be the only member whose host the sender still reaches.
 void HostedReplica::on_inquiry(NodeId host, const Notice& notice) {
   // Member 4 publishes itself before it has any data, and restarts. It knows no member to wake, and
   // its leader may sleep, because it takes member 4 for one that would.
@@ -212,7 +213,7 @@ void HostedReplica::on_inquiry(NodeId host, const Notice& notice) {
   };
   if (!driver_->soft_state().leader || !is_removed()) return;
   wake(WakeCause::caller);
-  input().read_index([this, host, notice, is_removed](error_code failed, Index commit) {
+  input().read_membership([this, host, notice, is_removed](error_code failed, Index commit) {
     if (failed || commit < notice.index || !is_removed()) return;
     context_.links.notify(host,
                           {NoticeKind::dismiss, group_, member(), notice.from, {}, notice.index});

@@ -56,6 +56,9 @@ raftkit_test(property/simulated_time_in_repair COMMAND $<TARGET_FILE:raftkit-sim
 # A host goes down between the removal of its replica and the erasure, and returns after a recovery of that group.
 raftkit_test(property/simulated_removal_before_recovery COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 3548538894)
 
+# A replica is removed while its host is down. Of the members that it knows, only the witness remains.
+raftkit_test(property/simulated_dismissal_by_witness COMMAND $<TARGET_FILE:raftkit-sim> --witness --owned --seed 189717445)
+
 # Hosts that own their replicas, and moves between them.
 raftkit_test(property/simulated_moves COMMAND $<TARGET_FILE:raftkit-sim> --owned --first {seed} --seeds ${simulation_seeds} --jobs 2)
 

@@ -145,12 +145,12 @@ bool SimOperator::is_placed(const SimGroup& group) const {
     if (group.membership().contains(each.first) || !host.is_up()) return false;
     // An owner learns of a removal only from a host that it is connected with.
     const auto can_tell = [&](const SimReplica* member) {
-      return host.traffic().is_connected(member->host().id()) &&
+      return member->is_up() && host.traffic().is_connected(member->host().id()) &&
              host.transport().has_peer(member->host().id());
     };
     return host.log().member_of(group.id) == each.first &&
            !world_.marks.excuses(
-               world_.options.owned && std::ranges::none_of(group.serving(), can_tell),
+               world_.options.owned && std::ranges::none_of(group.members(), can_tell),
                "excuse: a removed replica reaches no member");
   };
   return !group.membership().is_joint() && !lacks_witness(group) && !moves_.contains(group.id) &&

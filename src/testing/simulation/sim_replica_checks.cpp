@@ -235,11 +235,7 @@ void SimReplica::on_event(const Event& event) {
   const bool is_allowed = change->role == Role::candidate
                               ? !group_->keeps_term
                               : change->role != Role::pre_candidate || !group_->keeps_quiet;
-  // A removed replica that reaches no data member cannot learn of its removal.
-  require(is_allowed || !group_->membership().contains(id_),
-          "isolation: ",
-          id_,
-          " campaigns in a group that no fault has touched");
+  require(is_allowed, "isolation: ", id_, " campaigns in a group that no fault has touched");
   if (world_.options.unequal && !checks().is_off()) check_leases(change->role);
 }
 

@@ -14,7 +14,7 @@ using hub::NoticeKind;
 
 /// Hosts 1 and 2 run group 1, and host 3 has stopped its replica. Group 2 keeps them connected.
 struct Asked {
-  Asked() {
+  explicit Asked(const Membership& members = *voters(3)) : founders(base::with_founders(members)) {
     hubs.end(3, 1);
     REQUIRE(hubs.rest());
   }
@@ -24,8 +24,8 @@ struct Asked {
     hubs.tick(3);
   }
 
-  MembershipPtr founders = base::with_founders(*voters(3));
-  Hubs hubs{{.groups = 2, .founders = founders}};
+  MembershipPtr founders;
+  Hubs hubs{{.hosts = founders->members.size(), .groups = 2, .founders = founders}};
   hub::Notice inquiry{.kind = NoticeKind::inquire,
                       .group = GroupId{1},
                       .from = NodeId{3},
@@ -67,6 +67,25 @@ TEST_CASE_METHOD(Asked, "Only a removed replica of the same history is dismissed
   inquire();
 
   CHECK((hubs.sent(NoticeKind::dismiss) > 0) == is_dismissed);
+}
+
+TEST_CASE("A witness dismisses a replica once it is removed", "[hub][witness]") {
+  Membership members = *voters(4);
+  members.members.back().is_witness = true;
+  Asked asked(members);
+  std::size_t by_witness = 0;
+  asked.hubs.loses = [&by_witness](const hub::Notice& notice) {
+    if (notice.kind == NoticeKind::dismiss && notice.from == NodeId{4}) ++by_witness;
+    return false;
+  };
+  asked.inquire();
+  CHECK(by_witness == 0);
+
+  REQUIRE(asked.hubs.succeeds(asked.hubs.change(1, MemberOperation::remove, {NodeId{3}})));
+  REQUIRE(asked.hubs.rest());
+  asked.inquire();
+
+  CHECK(by_witness == 1);
 }
 
 TEST_CASE_METHOD(Asked, "The inquiry of an empty member wakes its leader", "[hub]") {
