@@ -87,7 +87,8 @@ Operation::Outcome Operation::restore() {
       !view_.find_member(group(), to_string(view_.self)))
     return Error(Errc::already_exists,
                  describe({group()}) + " has a leader on other hosts, and needs no restore");
-  if (auto safe = check_restore(view_, group()); !safe && !request_.discards_data)
+  const auto safe = check_restore(view_, group());
+  if (!safe && !request_.discards_data)
     return Error(safe.error().code(), safe.error().message() + "." + kWayPastRefusal);
   if (target_.host->is_stored(group()))
     return Error(Errc::already_exists,
@@ -96,7 +97,8 @@ Operation::Outcome Operation::restore() {
   if (auto question =
           ask(*replica + " starts from " + word(1) +
               ", which must be a backup of the same group. All later writes are lost, " +
-              "also those on hosts that are only unreachable."))
+              "also those on hosts that are only unreachable." +
+              (safe ? "" : " --discard-data overrides this: " + safe.error().message() + ".")))
     return *question;
   const SeedFactory seed = seed_from_backup(word(1), file_options());
   return done(order(group(), ReplicaOptions{*hosts, seed, *generation}),

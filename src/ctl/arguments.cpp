@@ -32,7 +32,8 @@ member's user or as root. The default command is status.
   -w, --watch         Repeat a command that shows the cluster, once a second.
   -y, --yes           Do not ask before a command that can lose data. Safety checks still apply.
   --discard-data      Let erase or restore give up a quorum, or the newest data.
-  --stale             Let backup save what this member has, although it reaches no quorum.
+  --stale             Let backup save what this member has, although it reaches no quorum. The
+                      backup of a whole cluster still needs a quorum in every group.
   --json              Print one line of JSON.
   --timeout TIME      Give up after this time, such as 90 or 5m; 0 means never. A change may still
                       take effect. Default: 30s for showing the cluster, and otherwise never.

@@ -12,15 +12,19 @@ namespace raftkit::test::operated {
 
 using Catch::Contains;
 
-/// Sends a confirmed command for group 0, and returns all bytes of the replies.
+/// Sends a command for group 0, and returns all bytes of the replies.
 std::string ctl(const Services& services,
                 std::size_t member,
                 const std::vector<std::string>& words,
-                bool discards_data = false) {
+                bool discards_data = false,
+                bool is_confirmed = true) {
   const auto socket = control::connect_locally(services.member(member).member.data_dir);
   if (!socket) return socket.error().message();
-  const std::string frame = control::frame_of(base::encode_record(control::Request{
-      .words = words, .group = GroupId{0}, .is_confirmed = true, .discards_data = discards_data}));
+  const std::string frame =
+      control::frame_of(base::encode_record(control::Request{.words = words,
+                                                             .group = GroupId{0},
+                                                             .is_confirmed = is_confirmed,
+                                                             .discards_data = discards_data}));
   CHECK(::write(*socket, frame.data(), frame.size()) > 0);
   std::string replies;
   for (char next = 0; ::read(*socket, &next, 1) == 1;)
@@ -136,6 +140,27 @@ TEST_CASE("Two leaders of one group are a problem, unless one is only late") {
   view.take(std::move(reports));
 
   CHECK(view.has(control::Code::two_histories) == !shares_member);
+}
+
+TEST_CASE("The question of a restore names the refusal that --discard-data overrides") {
+  const TemporaryDirectory root;
+  Services services(1);
+  Service& first = services.start(0, services.host(0));
+  Service& second = services.start(1, services.host(1));
+  const std::vector<Member> founders = {first.self(), second.self()};
+  // Group 1 keeps the hosts connected.
+  for (const GroupId group : {GroupId{0}, GroupId{1}}) {
+    must(first.start_replica(group, {founders}));
+    must(second.start_replica(group, {founders}));
+  }
+  CHECK(ask(first, "a") == "1");
+  CHECK(ask(second, "a") == "2");
+  REQUIRE_THAT(ctl(services, 0, {"erase"}, true), Contains("is erased"));
+  const std::vector<std::string> restore = {"restore", root / "saved", "1", first.self().name};
+
+  CHECK_THAT(ctl(services, 0, restore), Contains("has a healthy replica"));
+  CHECK_THAT(ctl(services, 0, restore, true, false),
+             Contains("All later writes are lost") && Contains("has a healthy replica"));
 }
 
 TEST_CASE("The tool restores, restarts and moves a group on hosts without placement") {
