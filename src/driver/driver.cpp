@@ -523,8 +523,10 @@ void Driver::carry_out(Ready& ready) {
   send_due();
   if (ready.persist) write(*std::move(ready.persist), std::move(ready.restore));
   if (!ready.apply.empty() && !writes_.postpone(ready.apply)) dispatch(ready.apply);
-  for (const ReadReady& read : ready.reads)
+  for (const ReadReady& read : ready.reads) {
+    heard_commit_ = std::max(heard_commit_, read.index);
     reads_.on_ready(read, applied_);
+  }
   for (const FetchRequest& request : ready.fetch)
     ports_.fetch(request);
   if (ready.snapshot_wanted) {
@@ -591,6 +593,15 @@ void Driver::on_committed(NodeId leader, StoreId store, EntryId entry) {
   heard_commit_ = std::max(heard_commit_, entry.index);
   noticed_commit_ = entry;
   node_.report_committed(entry);
+}
+
+/// A follower that waits for a snapshot gets no appends, and so no commit index. Only the receipt
+/// of its own command then shows that the leader's log is longer.
+Index Driver::due_index() const {
+  const Index committed = std::max(heard_commit_, dispatched().last.index);
+  if (leads()) return committed;
+  const Index last = status().last;
+  return proposals_.awaits_result_beyond(last) ? std::max(committed, last + 1) : committed;
 }
 
 bool Driver::has_callers() const {

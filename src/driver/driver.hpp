@@ -178,8 +178,10 @@ class Driver final : public DriverState,
 
   // --- queries
 
-  /// Returns the highest commit index that a leader has sent with entries, which this log may lack.
+  /// Returns the highest commit index that a leader has told, whose entry this log may lack.
   [[nodiscard]] Index heard_commit() const { return heard_commit_; }
+  /// Returns the index that this replica applies soon, unless it lags behind its group.
+  [[nodiscard]] Index due_index() const;
   /// As NodeStatus::differing_peers.
   [[nodiscard]] std::size_t differing_peers() const {
     return std::max<std::size_t>(reports_.differing_peers(),

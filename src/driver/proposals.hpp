@@ -116,6 +116,9 @@ class Proposals {
   [[nodiscard]] bool awaits_result_up_to(Index last) const {
     return !placed_.empty() && placed_.begin()->first <= last;
   }
+  [[nodiscard]] bool awaits_result_beyond(Index last) const {
+    return !placed_.empty() && placed_.rbegin()->first > last;
+  }
   /// Returns the memory of the pending proposals, and of the entries that they have yet to become.
   /// Without the latter, a burst that was admitted would double its size when it is appended.
   [[nodiscard]] std::size_t held_bytes() const { return 2 * pending_bytes_ - placed_bytes_; }

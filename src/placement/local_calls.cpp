@@ -135,7 +135,7 @@ bool LocalCalls::should_give_back(Held& call) const {
   if (group == nullptr) return false;
   const driver::Driver& own = group->replica().driver();
   if (own.applied_index() >= call.goal) {
-    call.goal = std::max(own.heard_commit(), own.dispatched().last.index);
+    call.goal = own.due_index();
     call.goal_since = site_.now();
   }
   // A leader that is short of room takes its own callers' commands first.

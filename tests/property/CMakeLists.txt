@@ -59,6 +59,9 @@ raftkit_test(property/simulated_removal_before_recovery COMMAND $<TARGET_FILE:ra
 # A replica is removed while its host is down. Of the members that it knows, only the witness remains.
 raftkit_test(property/simulated_dismissal_by_witness COMMAND $<TARGET_FILE:raftkit-sim> --witness --owned --seed 189717445)
 
+# A call reaches a replica that waits for a snapshot, and that has heard no commit index since its start.
+raftkit_test(property/simulated_call_before_snapshot COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 1644389431)
+
 # Hosts that own their replicas, and moves between them.
 raftkit_test(property/simulated_moves COMMAND $<TARGET_FILE:raftkit-sim> --owned --first {seed} --seeds ${simulation_seeds} --jobs 2)
 
