@@ -324,7 +324,7 @@ void Placement::fetch(NodeId host,
                          base::encode_record(request),
                          site_.ticks_in(std::chrono::hours(1)),
                          [this, asked, request, done](const Result<Bytes>& reply) {
-                           if (!reply) router_.learn(request.group, asked, {Errc::no_leader});
+                           if (!reply) router_.learn(request.group, asked, {}, {Errc::no_leader});
                            done(asked, base::decode_record<StatePiece>(reply));
                          });
   });

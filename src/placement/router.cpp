@@ -121,12 +121,15 @@ Router::Choice Router::pick(GroupId group) {
   return {way.host = hosts.empty() ? NodeId() : hosts[turn % hosts.size()]};
 }
 
-/// A host is avoided for longer than it takes all replicas to give a call back.
-void Router::learn(GroupId group, NodeId host, const Outcome& outcome) {
+/// A host is avoided for longer than it takes all replicas to give a call back. After an election,
+/// all hosts may be avoided, and a late answer must then not keep the calls at a slow follower.
+void Router::learn(GroupId group, NodeId host, std::uint64_t sent_at, const Outcome& outcome) {
   Way& way = ways_[group];
   if (outcome.error == Errc{} || outcome.is_final) {
-    const bool follows_hint =
-        site_.requests().can_reach(outcome.leader) && !way.avoided_until.contains(outcome.leader);
+    const bool is_late = site_.now() - sent_at > site_.timeout_ticks();
+    if (!is_late) way.avoided_until.erase(host);
+    const bool follows_hint = site_.requests().can_reach(outcome.leader) &&
+                              (is_late || !way.avoided_until.contains(outcome.leader));
     way.failures = 0;
     way.host = follows_hint ? outcome.leader : host;
     return;
@@ -269,19 +272,20 @@ void Router::send(GroupId group,
                                                : numbered->session != kNoSession);
   const bool opens = owner == Owner::router && std::holds_alternative<OpenSession>(request);
   const auto era = owner == Owner::router ? era_of(group, numbered) : std::nullopt;
-  auto answered = [this, group, host = host, may_repeat, opens, done = std::move(done)](
-                      const Outcome& outcome) mutable {
-    learn(group, host, outcome);
-    if (opens) note_session(group, outcome);
-    if (outcome.error == Errc{})
-      return report(std::move(done), {}, {outcome.index, outcome.result});
-    if (outcome.error == Errc::commit_unknown && !may_repeat) {
-      const Bytes stale = sessions::encode_answer({SessionStatus::stale, {}, {}});
-      return SessionRoute::Done(std::move(done), site_.strand())({}, {{}, stale});
-    }
-    report(std::move(done),
-           outcome.error == Errc::stopped ? Errc::proposal_dropped : outcome.error);
-  };
+  auto answered =
+      [this, group, host = host, sent_at = site_.now(), may_repeat, opens, done = std::move(done)](
+          const Outcome& outcome) mutable {
+        learn(group, host, sent_at, outcome);
+        if (opens) note_session(group, outcome);
+        if (outcome.error == Errc{})
+          return report(std::move(done), {}, {outcome.index, outcome.result});
+        if (outcome.error == Errc::commit_unknown && !may_repeat) {
+          const Bytes stale = sessions::encode_answer({SessionStatus::stale, {}, {}});
+          return SessionRoute::Done(std::move(done), site_.strand())({}, {{}, stale});
+        }
+        report(std::move(done),
+               outcome.error == Errc::stopped ? Errc::proposal_dropped : outcome.error);
+      };
   if (host == site_.id())
     return local_.propose({group, demand, era}, request, terms, std::move(answered));
   auto encoded = encode_session_request(request, 0);
@@ -307,8 +311,9 @@ void Router::attempt_query(GroupCall call, Deadlines deadlines, Answer done) {
   const auto [host, demand] = pick(call.group);
   call.demand = demand;
   auto answered =
-      [this, call, deadlines, host = host, done = std::move(done)](const Outcome& outcome) mutable {
-        learn(call.group, host, outcome);
+      [this, call, deadlines, host = host, sent_at = site_.now(), done = std::move(done)](
+          const Outcome& outcome) mutable {
+        learn(call.group, host, sent_at, outcome);
         if (outcome.error == Errc{}) return done(outcome.result);
         if (outcome.is_final) return done(Error(outcome.error, std::string(outcome.result.view())));
         if (site_.now() >= deadlines.attempts)

@@ -41,8 +41,8 @@ class Router {
   void query(GroupId group, const Bytes& query, const QueryLimits& limits, Answer done);
   /// Returns the host that should get the next call.
   [[nodiscard]] Choice pick(GroupId group);
-  /// Takes the outcome of a call into account for the next pick().
-  void learn(GroupId group, NodeId host, const Outcome& outcome);
+  /// Takes the outcome of a call into account for the next pick(). `sent_at` is in ticks.
+  void learn(GroupId group, NodeId host, std::uint64_t sent_at, const Outcome& outcome);
   /// Asks the group's replica here, or else those elsewhere, which host leads. It gives 0 for none.
   void find_leader(GroupId group, base::UniqueFunction<void(NodeId)> done);
 

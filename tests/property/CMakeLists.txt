@@ -62,6 +62,9 @@ raftkit_test(property/simulated_dismissal_by_witness COMMAND $<TARGET_FILE:raftk
 # A call reaches a replica that waits for a snapshot, and that has heard no commit index since its start.
 raftkit_test(property/simulated_call_before_snapshot COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 1644389431)
 
+# A host avoids all replicas of a group after its start, and then calls one whose disk becomes slow.
+raftkit_test(property/simulated_calls_leave_slow_follower COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 1644389724)
+
 # Hosts that own their replicas, and moves between them.
 raftkit_test(property/simulated_moves COMMAND $<TARGET_FILE:raftkit-sim> --owned --first {seed} --seeds ${simulation_seeds} --jobs 2)
 
