@@ -83,15 +83,24 @@ def heals(cluster: Cluster, victim: Member, needs: str = "") -> bool:
 
 def strike(cluster: Cluster, victim: Member, cell: Cell, draw: random.Random) -> str:
     place, kind, state = cell
-    path = draw.choice(sorted(pathlib.Path(cluster.data(victim.number), "member").glob((FILES | DIRECTORIES)[place])))
+
+    def choose_file() -> pathlib.Path:
+        return draw.choice(sorted(pathlib.Path(cluster.data(victim.number), "member").glob((FILES | DIRECTORIES)[place])))
+
+    path = choose_file()
     if kind == "older":
         older, size = used_part(path), path.stat().st_size
         victim.soon("kv/put", key=b"newer", value=value_of(0, 0))
         victim.must("maintenance/defragment")
-        path = path if path.exists() else draw.choice(sorted(path.parent.glob("*" + path.suffix)))
+        victim.soon("kv/put", key=b"newest", value=value_of(1, 0))  # It begins a history file, if none is left.
     if state == "stopped":
         cluster.terminate(victim.number)
-    is_salvageable = put_back(path, older, size) if kind == "older" else damage(cluster, victim.number, path, kind, draw)
+    while True:
+        try:
+            is_salvageable = put_back(path, older, size) if kind == "older" else damage(cluster, victim.number, path, kind, draw)
+            break
+        except FileNotFoundError:  # The store deletes its unused files at any time.
+            path = choose_file()
     # Some files are read only at a start.
     if state == "running":
         if place == "log":
