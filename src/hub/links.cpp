@@ -199,9 +199,10 @@ void Links::give_ticket_back(NodeId host) {
   if (tickets_.give_back(host)) links_.at(host).is_beat_due = has_output_ = true;
 }
 
+/// A host that has just started may be connected but not yet heard, while others hold its places.
 bool Links::admits_snapshot(NodeId host) const {
-  return !is_heard(host) || connection(host) == nullptr || is_older(host) ||
-         tickets_.is_granted_by(host);
+  return connection(host) == nullptr || is_older(host) ||
+         (is_heard(host) && tickets_.is_granted_by(host));
 }
 
 // --- outputs

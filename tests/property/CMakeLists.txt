@@ -65,6 +65,9 @@ raftkit_test(property/simulated_call_before_snapshot COMMAND $<TARGET_FILE:raftk
 # A host avoids all replicas of a group after its start, and then calls one whose disk becomes slow.
 raftkit_test(property/simulated_calls_leave_slow_follower COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 1644389724)
 
+# Two leaders have snapshots for a host that has just started, and one of them has not heard that host yet.
+raftkit_test(property/simulated_snapshot_for_unheard_host COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 99641077926489)
+
 # Hosts that own their replicas, and moves between them.
 raftkit_test(property/simulated_moves COMMAND $<TARGET_FILE:raftkit-sim> --owned --first {seed} --seeds ${simulation_seeds} --jobs 2)
 
