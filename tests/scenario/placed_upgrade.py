@@ -12,6 +12,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 
 import placed_faults
 import shards_faults
@@ -34,11 +35,22 @@ class Upgrade:
         return subprocess.run(["nsenter", f"--net=/run/netns/host{host}", self.tools / name, *arguments],
                               capture_output=True, text=True, check=False)
 
-    def kill_for_origin(self, host: int) -> str | None:
+    def origin_in(self, host: int, directory: str) -> str | None:
         """raftkit-inspect reads only a directory that is not in use."""
-        self.cluster.kill(host)
-        found = re.search(r"origin of the cluster: (\w+)", self.tool(host, "raftkit-inspect", self.data(host)).stdout)
+        found = re.search(r"origin of the cluster: (\w+)", self.tool(host, "raftkit-inspect", directory).stdout)
         return found and found.group(1)
+
+    def kill_for_origin(self, host: int) -> str | None:
+        self.cluster.kill(host)
+        return self.origin_in(host, self.data(host))
+
+    def await_origins(self) -> None:
+        """The cluster gets its origin only after all hosts have reported with the new release. All may be well before that."""
+        def has_origin(host: int) -> bool:
+            with tempfile.TemporaryDirectory() as copy:
+                subprocess.run(["cp", "-rT", self.data(host), copy], capture_output=True, check=False)  # Files may vanish meanwhile.
+                return self.origin_in(host, copy) is not None
+        wait_until("all hosts have stored an origin", lambda: all(map(has_origin, HOSTS)), demo.STEP_SECONDS)
 
     def settle(self) -> None:
         self.load.await_answers(list(HOSTS))
@@ -78,6 +90,7 @@ def run(cluster: placed_faults.WordMachines, older: str, seed: int) -> None:
     upgrade.settle()
 
     upgrade.roll(newer)
+    upgrade.await_origins()
     origins = upgrade.roll(older)
     if len(origins) != 1 or None in origins:
         raise demo.Failed(f"the upgrade has given the hosts the origins {origins}")
