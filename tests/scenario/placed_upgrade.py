@@ -58,12 +58,15 @@ class Upgrade:
                    lambda: self.tool(0, "raftkit-ctl", f"--data-dir={self.data(0)}", "status").stdout.startswith("All is well with 4 hosts"),
                    demo.STEP_SECONDS)
 
-    def roll(self, program: str) -> set[str | None]:
+    def roll(self, program: str, is_rollback: bool = False) -> set[str | None]:
         """Returns the origins that the hosts had stored before."""
         print(f"restarting the hosts as {program}, after {self.load.answered.total()} answers", flush=True)
         self.cluster.program = program
         origins = set()
         for host in HOSTS:
+            if is_rollback:  # The older release refuses a state on RocksDB that a kill has left.
+                self.cluster.processes[host].terminate()
+                self.cluster.processes[host].wait(demo.STEP_SECONDS)
             origins.add(self.kill_for_origin(host))
             self.load.await_answers([other for other in HOSTS if other != host])
             self.cluster.start(host)
@@ -91,7 +94,7 @@ def run(cluster: placed_faults.WordMachines, older: str, seed: int) -> None:
 
     upgrade.roll(newer)
     upgrade.await_origins()
-    origins = upgrade.roll(older)
+    origins = upgrade.roll(older, is_rollback=True)
     if len(origins) != 1 or None in origins:
         raise demo.Failed(f"the upgrade has given the hosts the origins {origins}")
     upgrade.drop_origin_from_list()
