@@ -106,7 +106,8 @@ HttpResponse StatusPort::answer(const std::string& path) {
     const auto view = target_.survey(stop_.get_token());
     surveyed_ = view ? response(200, status_json(*view), "application/json")
                      : response(503, view.error().message());
-    gauge_ = problems_gauge(view ? view->problems : std::vector{Problem{Code::host_failed}});
+    const std::vector failed{Problem{Code::host_failed}};
+    gauge_ = problems_gauge(view ? view->problems : failed);
     fresh_until_ = std::chrono::steady_clock::now() + std::chrono::seconds(1);
   }
   if (path == "/status.json") return surveyed_;
