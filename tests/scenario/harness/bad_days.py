@@ -194,8 +194,11 @@ def add_again(cluster: Cluster, member: int, through: Member) -> Member:
 
 
 def flip_bit(cluster: Cluster, member: int, pattern: str, inside: bytes) -> None:
-    """Changes one bit where a file whose name matches `pattern` has the bytes `inside`."""
-    for path in pathlib.Path(cluster.data(member)).rglob(pattern):
+    """Changes one bit in the newest file whose name matches `pattern`, and which has the bytes `inside`.
+
+    An older file may hold a copy that the store has moved, and will delete without reading it again.
+    """
+    for path in sorted(pathlib.Path(cluster.data(member)).rglob(pattern), reverse=True):
         if (offset := path.read_bytes().find(inside)) >= 0:
             with open(path, "r+b") as file:
                 file.seek(offset)
