@@ -51,9 +51,17 @@ void GroupClock::stamp(Bytes& command, Term term) {
   terms_.clear();  // No other replica has this command yet.
 }
 
+void GroupClock::on_write(const PersistBatch& batch) {
+  follow_log(batch);
+  if (!early_) return;
+  const std::uint64_t local_time = clock_->local_time_();
+  early_->reading.time += local_time - std::min(local_time, early_->local_time);
+  take(std::exchange(early_, std::nullopt)->reading);
+}
+
 /// A follower that only ever set its clock forward would drift ahead of a slower leader, and make
 /// the time jump when it takes over. The leader keeps its own, or it would lose a moment each time.
-void GroupClock::on_write(const PersistBatch& batch) {
+void GroupClock::follow_log(const PersistBatch& batch) {
   constexpr std::size_t most_terms = 8;
   if (batch.snapshot) {
     anchor_at(batch.snapshot->last);
@@ -80,9 +88,9 @@ void GroupClock::on_write(const PersistBatch& batch) {
 /// A log that ends in one of `terms_`, and not before the anchor, has this replica's last stamp.
 /// Both clocks count whole milliseconds, so each exchange could otherwise gain one.
 void GroupClock::take(const driver::ClockReading& reading) {
-  if (reading.last.index >= anchor_ && std::ranges::count(terms_, reading.last.term) > 0 &&
-      reading.time > clock_->now() + 1)
-    clock_->set(reading.time - 1);
+  if (reading.last.index < anchor_ || reading.time <= clock_->now() + 1) return;
+  if (std::ranges::count(terms_, reading.last.term) > 0) return clock_->set(reading.time - 1);
+  if (reading.last.term > last_.term) early_ = {reading, clock_->local_time_()};
 }
 
 }  // namespace raftkit::runtime

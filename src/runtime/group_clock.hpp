@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "raftkit/sessions.hpp"
@@ -37,13 +38,21 @@ class GroupClock final : public driver::Timekeeper {
   [[nodiscard]] std::uint64_t horizon() const;
 
  private:
+  /// A reading from a log that ends in a term which this replica's log has not reached yet.
+  struct Early {
+    driver::ClockReading reading;
+    std::uint64_t local_time = 0;  // at which the reading was current
+  };
+
   void anchor_at(EntryId entry);
+  void follow_log(const PersistBatch& batch);
 
   std::shared_ptr<ClusterClock> clock_;
   Index anchor_;             // No later entry of the log has a stamp.
   std::vector<Term> terms_;  // The leaders of these terms have had the entry at `anchor_`.
   EntryId last_;
   Term stamped_in_;
+  std::optional<Early> early_;  // Its sender may be gone when the log has caught up.
   bool has_seen_stamp_ = false;
 };
 

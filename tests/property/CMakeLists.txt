@@ -62,6 +62,9 @@ raftkit_test(property/simulated_dismissal_by_witness COMMAND $<TARGET_FILE:raftk
 # A call reaches a replica that waits for a snapshot, and that has heard no commit index since its start.
 raftkit_test(property/simulated_call_before_snapshot COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 1644389431)
 
+# The leader is killed right after a restarted follower has caught up, and before its next report of the time.
+raftkit_test(property/simulated_time_before_entries COMMAND $<TARGET_FILE:raftkit-sim> --witness --seed 4111474194)
+
 # A host avoids all replicas of a group after its start, and then calls one whose disk becomes slow.
 raftkit_test(property/simulated_calls_leave_slow_follower COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 1644389724)
 

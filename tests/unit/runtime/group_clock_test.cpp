@@ -80,4 +80,30 @@ TEST_CASE("A replica takes the time only from a log that has its last command", 
   CHECK(replica.shown->now() == 9'000);
 }
 
+TEST_CASE("A replica takes a time that came before the entries of its term", "[sessions][T2]") {
+  Keeper replica;
+  replica.append(at(2, 5), stamped(1'000));
+  replica.clock.take({at(4, 7), 9'001});
+  replica.local += 30;
+  replica.append(at(3, 6));
+  replica.local += 20;
+  CHECK(replica.shown->now() == 1'050);
+
+  SECTION("when its log reaches that term") {
+    replica.append(at(4, 7));
+    CHECK(replica.shown->now() == 9'050);
+  }
+  SECTION("unless its log skips that term") {
+    replica.append(at(5, 7));
+    CHECK(replica.shown->now() == 1'050);
+  }
+  SECTION("unless its log has a later command") {
+    PersistBatch batch;
+    batch.append = {{at(4, 7), EntryType::normal, {}},
+                    {at(4, 8), EntryType::normal, stamped(2'000)}};
+    replica.clock.on_write(batch);
+    CHECK(replica.shown->now() == 2'000);
+  }
+}
+
 }  // namespace raftkit::test::group_clock
