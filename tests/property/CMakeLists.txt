@@ -65,6 +65,9 @@ raftkit_test(property/simulated_call_before_snapshot COMMAND $<TARGET_FILE:raftk
 # The leader is killed right after a restarted follower has caught up, and before its next report of the time.
 raftkit_test(property/simulated_time_before_entries COMMAND $<TARGET_FILE:raftkit-sim> --witness --seed 4111474194)
 
+# During a dispute, the only sound voter needs a snapshot, which the damaged leader cannot send.
+raftkit_test(property/simulated_repair_with_lagging_source COMMAND $<TARGET_FILE:raftkit-sim> --damage --unequal --seed 4111473973)
+
 # A host avoids all replicas of a group after its start, and then calls one whose disk becomes slow.
 raftkit_test(property/simulated_calls_leave_slow_follower COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 1644389724)
 

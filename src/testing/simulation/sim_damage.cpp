@@ -58,6 +58,10 @@ bool can_get_entries(const SimReplica* replica, const std::vector<SimReplica*>& 
          });
 }
 
+bool can_follow(const SimReplica* replica, const SimReplica& leader) {
+  return replica->driver().status().commit + 1 >= leader.driver().status().first;
+}
+
 /// The replica and a sound source must both be able to follow the log of a leader.
 bool can_get_state(const SimReplica* replica, const std::vector<SimReplica*>& sources) {
   const SimReplica* leader = replica->group().leader();
@@ -66,13 +70,19 @@ bool can_get_state(const SimReplica* replica, const std::vector<SimReplica*>& so
       return each->driver().repairs().lacks_entries();
     });
   }
-  const auto follows = [&](const SimReplica* each) {
-    return each->driver().status().commit + 1 >= leader->driver().status().first;
-  };
   return has_sound_state(leader) ||
-         (follows(replica) && std::ranges::any_of(sources, [&](const SimReplica* source) {
-            return has_sound_state(source) && follows(source);
+         (can_follow(replica, *leader) &&
+          std::ranges::any_of(sources, [&](const SimReplica* source) {
+            return has_sound_state(source) && can_follow(source, *leader);
           }));
+}
+
+/// A damaged leader sends no snapshot, so an operator must not name a member that needs one.
+bool can_be_source(const SimReplica* replica) {
+  const SimReplica* leader = replica->group().leader();
+  return !replica->driver().repairs().is_damaged() &&
+         (leader == nullptr || !leader->driver().repairs().is_damaged() ||
+          can_follow(replica, *leader));
 }
 
 }  // namespace
@@ -139,8 +149,7 @@ void tend_damage(SimGroup& group) {
   for (SimReplica* each : serving) {
     // The periodic checks do not read the memory of an idle group.
     if (!group.is_on_disk && each->lists()->state().is_spoiled) each->compare();
-    const auto sound = std::ranges::find_if(
-        serving, [](const SimReplica* source) { return !source->driver().repairs().is_damaged(); });
+    const auto sound = std::ranges::find_if(serving, can_be_source);
     if (!each->driver().repairs().is_damaged() || sound == serving.end()) continue;
     if (each->driver().comparisons().is_disputed()) {
       each->repair((*sound)->id());

@@ -248,6 +248,23 @@ TEST_CASE("Without a majority all replicas serve on, and nothing is repaired una
   CHECK(eventually([&] { return group.tally(1).count == 85; }));
 }
 
+TEST_CASE("A repair whose named source sends nothing can be given another source", "[repairs]") {
+  Tallies group(GENERATE(node_and_host()));
+  group.tally(0).count = 29;
+  group.tally(1).count = 72;
+  REQUIRE(group.compare(0, 3).is_disputed());
+  group.node(0).report_damage("a wrong checksum");
+  REQUIRE(group.becomes(0, ReplicaHealth::suspended));
+  const NodeId silent = group.node(2).status().id;
+  group.stop(2);
+
+  group.node(0).repair(silent);
+  REQUIRE(group.logs(0, "repair_waits"));
+  group.node(0).repair(group.node(1).status().id);
+
+  CHECK(group.read(0) == 72);
+}
+
 TEST_CASE("A repair copies no state that the other members dispute", "[repairs]") {
   Tallies group(GENERATE(node_and_host()));
   group.tally(0).count += 1000;
