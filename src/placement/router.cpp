@@ -93,14 +93,17 @@ std::vector<NodeId> Router::reachable_voters(GroupId group) const {
   return hosts;
 }
 
-/// Each replica first gets the chance to answer promptly. If all have failed lately, they are slow
-/// alike, and the call must stay with one. The list may also be out of date, or have no quorum, so
-/// after some failures any host gets its turn.
+/// Each replica first gets the chance to answer promptly. If all have failed since the last prompt
+/// answer, they are slow alike, and the call must stay with one. So a host is avoided for longer
+/// than it takes all replicas to give a call back. The list may also be out of date, or have no
+/// quorum, so after some failures any host gets its turn.
 Router::Choice Router::pick(GroupId group) {
   Way& way = ways_[group];
-  std::erase_if(way.avoided_until, [this](const auto& each) { return each.second <= site_.now(); });
+  const std::uint64_t avoided_for = (3 + 2 * site_.rules().replicas) * site_.timeout_ticks();
+  std::erase_if(way.failed_at,
+                [&](const auto& each) { return each.second + avoided_for <= site_.now(); });
   const auto is_promising = [&](NodeId host) {
-    return !way.avoided_until.contains(host) &&
+    return !way.failed_at.contains(host) &&
            (host == site_.id() ? local_.usable({group, Demand::prompt}) != nullptr
                                : site_.requests().can_reach(host));
   };
@@ -110,6 +113,9 @@ Router::Choice Router::pick(GroupId group) {
   std::vector<NodeId> hosts = reachable_voters(group);
   if (const auto next = std::ranges::find_if(hosts, is_promising); next != hosts.end())
     return {way.host = *next, Demand::prompt};
+  if (std::erase_if(way.failed_at,
+                    [&](const auto& each) { return each.second < way.answered_at; }) > 0)
+    return pick(group);
   if (site_.requests().can_reach(way.host)) return {way.host};
   if (hosts.empty() || (way.failures > 2 * hosts.size() && way.failures % 2 == 0)) {
     hosts = site_.peers();
@@ -121,21 +127,24 @@ Router::Choice Router::pick(GroupId group) {
   return {way.host = hosts.empty() ? NodeId() : hosts[turn % hosts.size()]};
 }
 
-/// A host is avoided for longer than it takes all replicas to give a call back. After an election,
-/// all hosts may be avoided, and a late answer must then not keep the calls at a slow follower.
+/// After an election, all hosts may be avoided, and a late answer must then not keep the calls at a
+/// slow follower.
 void Router::learn(GroupId group, NodeId host, std::uint64_t sent_at, const Outcome& outcome) {
   Way& way = ways_[group];
   if (outcome.error == Errc{} || outcome.is_final) {
     const bool is_late = site_.now() - sent_at > site_.timeout_ticks();
-    if (!is_late) way.avoided_until.erase(host);
+    if (!is_late) {
+      way.failed_at.erase(host);
+      way.answered_at = site_.now();
+    }
     const bool follows_hint = site_.requests().can_reach(outcome.leader) &&
-                              (is_late || !way.avoided_until.contains(outcome.leader));
+                              (is_late || !way.failed_at.contains(outcome.leader));
     way.failures = 0;
     way.host = follows_hint ? outcome.leader : host;
     return;
   }
   if (outcome.error == Errc::command_too_large || outcome.error == Errc::invalid_argument) return;
-  way.avoided_until[host] = site_.now() + (3 + 2 * site_.rules().replicas) * site_.timeout_ticks();
+  way.failed_at[host] = site_.now();
   if (host != way.host) return;  // Another call has moved on already.
   way.host = {};
   ++way.failures;

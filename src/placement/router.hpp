@@ -59,7 +59,8 @@ class Router {
   struct Way {
     NodeId host;  // the other host that is asked
     std::size_t failures = 0;
-    std::map<NodeId, std::uint64_t> avoided_until;  // the hosts that have failed lately
+    std::map<NodeId, std::uint64_t> failed_at;  // the hosts that are avoided
+    std::uint64_t answered_at = 0;              // when a host has last answered promptly
     std::shared_ptr<runtime::SessionCommands> session;
     std::map<SessionId, std::uint64_t> eras;  // in which its latest sessions were opened
   };
