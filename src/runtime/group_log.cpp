@@ -165,13 +165,11 @@ void GroupLog::write_health(const driver::HealthReport& report) {
                  "this replica has stopped serving, and its log grows; a repair replaces its data, "
                  "so copy them first, and then repair it with `raftkit-ctl repair`");
     case Kind::no_source:
-      return say(
-          LogLevel::error,
-          "repair_waits",
-          "no other member has sent its state; start a sound member of release 0.4.0 or "
-          "later. If you have named a source, it may be unable to catch up, so name another. "
-          "If all copies are damaged, keep them for a salvage, and restore a backup "
-          "elsewhere");
+      return say(LogLevel::error,
+                 "repair_waits",
+                 "no other member has sent its state; start a sound member of release 0.4.0 or "
+                 "later, or name another source if you have named one. If all copies are damaged, "
+                 "keep them for a salvage, and restore a backup elsewhere");
     case Kind::no_space:
       return say(
           LogLevel::error,
