@@ -113,9 +113,12 @@ Router::Choice Router::pick(GroupId group) {
   std::vector<NodeId> hosts = reachable_voters(group);
   if (const auto next = std::ranges::find_if(hosts, is_promising); next != hosts.end())
     return {way.host = *next, Demand::prompt};
-  if (std::erase_if(way.failed_at,
-                    [&](const auto& each) { return each.second < way.answered_at; }) > 0)
+  // Prompt queries must not keep slow commands moving, so old failures are forgiven only once.
+  const auto is_old = [&](const auto& each) { return each.second < way.answered_at; };
+  if (site_.now() >= way.forgives_from && std::erase_if(way.failed_at, is_old) > 0) {
+    way.forgives_from = site_.now() + avoided_for;
     return pick(group);
+  }
   if (site_.requests().can_reach(way.host)) return {way.host};
   if (hosts.empty() || (way.failures > 2 * hosts.size() && way.failures % 2 == 0)) {
     hosts = site_.peers();
