@@ -54,9 +54,13 @@ void GroupClock::stamp(Bytes& command, Term term) {
 void GroupClock::on_write(const PersistBatch& batch) {
   follow_log(batch);
   if (!early_) return;
+  take(as_of_now(*std::exchange(early_, std::nullopt)));
+}
+
+driver::ClockReading GroupClock::as_of_now(const Early& early) const {
   const std::uint64_t local_time = clock_->local_time_();
-  early_->reading.time += local_time - std::min(local_time, early_->local_time);
-  take(std::exchange(early_, std::nullopt)->reading);
+  return {early.reading.last,
+          early.reading.time + (local_time - std::min(local_time, early.local_time))};
 }
 
 /// A follower that only ever set its clock forward would drift ahead of a slower leader, and make
@@ -88,9 +92,15 @@ void GroupClock::follow_log(const PersistBatch& batch) {
 /// A log that ends in one of `terms_`, and not before the anchor, has this replica's last stamp.
 /// Both clocks count whole milliseconds, so each exchange could otherwise gain one.
 void GroupClock::take(const driver::ClockReading& reading) {
-  if (reading.last.index < anchor_ || reading.time <= clock_->now() + 1) return;
-  if (std::ranges::count(terms_, reading.last.term) > 0) return clock_->set(reading.time - 1);
-  if (reading.last.term > last_.term) early_ = {reading, clock_->local_time_()};
+  if (reading.last.index >= anchor_ && std::ranges::count(terms_, reading.last.term) > 0 &&
+      reading.time > clock_->now() + 1)
+    clock_->set(reading.time - 1);
+  if (reading.last <= last_) return;
+  const auto rank = [](const driver::ClockReading& each) {
+    return std::pair(each.last.term, each.time);
+  };
+  if (!early_ || rank(reading) >= rank(as_of_now(*early_)))
+    early_ = {reading, clock_->local_time_()};
 }
 
 }  // namespace raftkit::runtime

@@ -38,12 +38,14 @@ class GroupClock final : public driver::Timekeeper {
   [[nodiscard]] std::uint64_t horizon() const;
 
  private:
-  /// A reading from a log that ends in a term which this replica's log has not reached yet.
+  /// A reading from a log that is ahead of this replica's. The entries in between may make it
+  /// valid, or set the clock back to an old stamp.
   struct Early {
     driver::ClockReading reading;
     std::uint64_t local_time = 0;  // at which the reading was current
   };
 
+  [[nodiscard]] driver::ClockReading as_of_now(const Early& early) const;
   void anchor_at(EntryId entry);
   void follow_log(const PersistBatch& batch);
 

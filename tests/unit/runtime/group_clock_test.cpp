@@ -106,4 +106,18 @@ TEST_CASE("A replica takes a time that came before the entries of its term", "[s
   }
 }
 
+TEST_CASE("A replica keeps the latest time of a longer log until it has caught up",
+          "[sessions][T2]") {
+  Keeper replica;
+  replica.append(at(GENERATE(2U, 4U), 5), stamped(1'000));
+  replica.clock.take({at(4, 8), 9'001});
+  replica.clock.take({at(4, 8), 3'000});
+
+  replica.append(at(4, 6));
+  replica.append(at(4, 7), stamped(1'500));
+  replica.append(at(4, 8), stamped(2'000));
+
+  CHECK(replica.shown->now() == 9'000);
+}
+
 }  // namespace raftkit::test::group_clock
