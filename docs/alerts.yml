@@ -1,4 +1,5 @@
-# Prometheus alert rules for a program on raftkit. If it passes a prefix to Metrics::make_sink(), put that in place of "raftkit_".
+# Prometheus alert rules for a program on raftkit. If it calls Metrics::make_sink("jobs"), write jobs_raft_ in place of raftkit_raft_.
+# The gauge raftkit_problems never takes a prefix, and only the status port serves it.
 # For each alert, `raftkit-ctl status` names the groups and the remedy.
 groups:
   # Each member reports the problems of the whole cluster, so these rules take one job for one cluster.
