@@ -74,6 +74,9 @@ raftkit_test(property/simulated_calls_leave_slow_follower COMMAND $<TARGET_FILE:
 # The replica that has served a host's calls becomes slow, while that host still avoids the others for old failures.
 raftkit_test(property/simulated_calls_return_to_avoided_hosts COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 78000207)
 
+# A move begins 150 ms after the operator has retired a lost host.
+raftkit_test(property/simulated_prompt_retirement COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 2418031179)
+
 # Two leaders have snapshots for a host that has just started, and one of them has not heard that host yet.
 raftkit_test(property/simulated_snapshot_for_unheard_host COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 99641077926489)
 

@@ -175,6 +175,7 @@ void SimPlacement::look_after() {
   const placement::ListChange change = missing_in(status);
   if (change.retired.empty() && change.added.empty() && !change.paused) return;
   busy_at_ = world_.now();
+  allow_moves();  // The cluster may obey before the operator's next look.
   layer.change(change, {[](const Result<void>&) {}, layer.executor()});
 }
 
@@ -218,11 +219,15 @@ void SimPlacement::watch_hosts() {
   if (now > busy_at_ + kRest && !world_.settings.disk_bytes) has_cause_ = may_move_ = false;
   // The orders from before a pause have arrived by now.
   if (is_paused_ && paused_at_ && now > *paused_at_ + kRest && is_untroubled()) may_move_ = false;
+  allow_moves();
+
+  check_voters(world_, most_voters_);
+}
+
+void SimPlacement::allow_moves() {
   const bool is_held = (is_paused_ && paused_at_) || are_many_down();
   world_.marks.hit_if(has_cause_ && is_held && !may_move_, "placement: moves are held back");
   may_move_ = may_move_ || (has_cause_ && !is_held);
-
-  check_voters(world_, most_voters_);
 }
 
 void SimPlacement::check_move(SimGroup& group, SimHost& target) {

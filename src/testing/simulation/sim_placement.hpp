@@ -61,6 +61,7 @@ class SimPlacement {
   void note_cause() { has_cause_ = true, busy_at_ = world_.now(); }
   void follow_advice(const std::string& reason);
   void watch_hosts();
+  void allow_moves();
   void watch_quorums();
   void check_places() const;
   void check_leaders() const;
