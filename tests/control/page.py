@@ -42,7 +42,8 @@ def watch(machines: Machines, session: str) -> None:
     drive(session + "/url", url=machines.page("h1"))
     shows("#summary", f"All is well with 6 hosts and {sys.argv[4]} groups.")
     until(lambda: int(metric("host_awake")) <= 1, "only the list of hosts stays awake while the page is open")
-    for name in re.findall(r"raftkit_\w+", (ROOT / "docs/alerts.yml").read_text()):
+    rules = re.sub(r"#.*", "", (ROOT / "docs/alerts.yml").read_text())
+    for name in re.findall(r"raftkit_\w+", rules):
         assert f"# TYPE {name} " in fetch(machines.page("h1") + "/metrics")[1], name
 
     machines.kill(5)
