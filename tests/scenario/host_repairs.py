@@ -99,7 +99,7 @@ def trial(cluster: Cluster, cell: Cell, seed: int) -> str:
     expect_equal("the host may refuse this damage", place in MAY_BE_REFUSED and not is_salvageable, True)
     wait_until("the other hosts serve", lambda: hosts.serves(1))
     if "start_failed" not in cluster.log(0):
-        expect(cluster.log(0), "add this host to the group again")
+        expect(cluster.log(0), "replace this replica with `raftkit-ctl remove`")
         return "replicas refused"
     expect_equal("the exit status", exit_status(cluster, 0), 1)
     expect(cluster.log(0), "start it as a new host")

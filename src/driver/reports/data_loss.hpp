@@ -50,8 +50,8 @@ inline constexpr Remedies kNodeRemedies{
     "directory. Keep this one until it has caught up",
     nullptr};
 inline constexpr const char* kReplaceReplica =
-    "if another member has the data, replace this replica with `raftkit-ctl remove`, `erase` and "
-    "`add-replica`";
+    "check that another member has the data, and replace this replica with `raftkit-ctl remove`, "
+    "`erase` and `add-replica`";
 inline constexpr Remedies kHostRemedies{
     kReplaceReplica,
     kReplaceReplica,
