@@ -14,6 +14,7 @@ void Progress::enter(ProgressState state) {
   paused_ = false;
   pending_snapshot_ = Index{0};
   probe_bytes_ = 0;
+  has_sent_empty_probe_ = false;
   inflights_.clear();
 }
 
@@ -67,6 +68,7 @@ bool Progress::maybe_decrease(Rejection rejection) {
 }
 
 void Progress::sent(Index last, std::size_t count, std::size_t bytes) {
+  has_sent_empty_probe_ = state_ == ProgressState::probe && count == 0;
   if (state_ == ProgressState::replicate) {
     if (count > 0) {
       next_ = last + 1;

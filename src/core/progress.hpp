@@ -74,6 +74,8 @@ class Progress {
   [[nodiscard]] Index next() const { return next_; }
   [[nodiscard]] ProgressState state() const { return state_; }
   [[nodiscard]] Index pending_snapshot() const { return pending_snapshot_; }
+  /// Returns whether the latest probe had no entries, so that its answer need not raise `match`.
+  [[nodiscard]] bool has_sent_empty_probe() const { return has_sent_empty_probe_; }
   [[nodiscard]] bool is_learner() const { return learner_; }
   [[nodiscard]] bool is_witness() const { return witness_; }
   [[nodiscard]] bool recently_active() const { return recently_active_; }
@@ -107,6 +109,7 @@ class Progress {
   Index pending_snapshot_;
   std::size_t probe_bytes_ = 0;  // sent since the probing began
   ProgressState state_ = ProgressState::probe;
+  bool has_sent_empty_probe_ = false;
   bool paused_ = false;
   bool recently_active_ = false;
   bool learner_ = false;

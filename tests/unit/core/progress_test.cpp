@@ -85,10 +85,35 @@ TEST_CASE("A probe that is accepted at exactly the known match opens the stream 
   CoreBench bench;
   bench.lead_all();
   bench.node().report_unreachable(NodeId{2});
+  bench.answer(2, HeartbeatResponse{});
   REQUIRE(bench.progress(2).state == ProgressState::probe);
 
   bench.acknowledge(2, 2);
 
+  CHECK(bench.progress(2).state == ProgressState::replicate);
+}
+
+TEST_CASE("Old answers do not make the leader repeat what a full queue has dropped",
+          "[core][progress]") {
+  CoreBench bench;
+  bench.lead_all();
+  REQUIRE(bench.propose("a"));
+  REQUIRE(bench.propose("b"));
+  bench.run();
+  bench.node().report_unreachable(NodeId{2});
+  const bool has_probed = GENERATE(false, true);
+  if (has_probed) bench.answer(2, HeartbeatResponse{});
+  bench.take_sent();
+
+  for (int copy = 0; copy < 3; ++copy) {
+    bench.acknowledge(2, 2);
+    bench.answer(2, refused(3, at(1, 2)));
+  }
+  CHECK(bench.take_sent<AppendRequest>(2).empty());
+
+  bench.answer(2, HeartbeatResponse{});
+  CHECK(lasts(bench.take_sent<AppendRequest>(2)) == Indexes{Index{4}});
+  bench.acknowledge(2, 4);
   CHECK(bench.progress(2).state == ProgressState::replicate);
 }
 
