@@ -232,7 +232,7 @@ class Diagnosis {
     if (host.refusal() != nullptr)
       return {
           "A process runs at its address, but the handshake fails. Fix the cause of that error."};
-    const std::string lead = "Start it. If it is gone for good,";
+    const std::string lead = "Start it, or restart it if it hangs. If it is gone for good,";
     if (view_.placement && can_change_list()) {
       const auto grace = view_.options.replace_after / std::chrono::seconds(1);
       return command("The cluster replaces a host after " +
