@@ -113,7 +113,8 @@ Router::Choice Router::pick(GroupId group) {
   std::vector<NodeId> hosts = reachable_voters(group);
   if (const auto next = std::ranges::find_if(hosts, is_promising); next != hosts.end())
     return {way.host = *next, Demand::prompt};
-  // Prompt queries must not keep slow commands moving, so old failures are forgiven only once.
+  // A failure from before the last prompt answer says little. But prompt queries must not keep slow
+  // commands moving, so such failures are forgiven only once in each period of avoidance.
   const auto is_old = [&](const auto& each) { return each.second < way.answered_at; };
   if (site_.now() >= way.forgives_from && std::erase_if(way.failed_at, is_old) > 0) {
     way.forgives_from = site_.now() + avoided_for;

@@ -61,7 +61,7 @@ class Router {
     std::size_t failures = 0;
     std::map<NodeId, std::uint64_t> failed_at;  // the hosts that are avoided
     std::uint64_t answered_at = 0;              // when a host has last answered promptly
-    std::uint64_t forgives_from = 0;
+    std::uint64_t forgives_from = 0;            // when pick() may next forget old failures
     std::shared_ptr<runtime::SessionCommands> session;
     std::map<SessionId, std::uint64_t> eras;  // in which its latest sessions were opened
   };
