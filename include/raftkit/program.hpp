@@ -39,7 +39,7 @@ class HostInstance;
 /// Opens a listening socket for clients. Call it before launch(), so that a first start that fails
 /// here can be repeated with other options. `option` is the name of the option that supplied the
 /// URL, without the leading dashes. The hosts 0.0.0.0 and [::] both listen on IPv4 and IPv6, so a
-/// client of IPv4 then has an address such as `::ffff:10.0.0.1`.
+/// client of IPv4 then has an IPv4-mapped IPv6 address.
 /// Errors: address_unavailable, whose message names the option, the URL, the reason and the fix.
 [[nodiscard]] Result<boost::asio::ip::tcp::acceptor> listen(
     const boost::asio::any_io_executor& executor,
