@@ -68,6 +68,9 @@ raftkit_test(property/simulated_time_before_entries COMMAND $<TARGET_FILE:raftki
 # During a dispute, the only sound voter needs a snapshot, which the damaged leader cannot send.
 raftkit_test(property/simulated_repair_with_lagging_source COMMAND $<TARGET_FILE:raftkit-sim> --damage --unequal --seed 4111473973)
 
+# Both copies are damaged, and the first is repaired from a stored snapshot before the second notices.
+raftkit_test(property/simulated_repair_before_notice COMMAND $<TARGET_FILE:raftkit-sim> --witness --damage --seed 2205059150)
+
 # A host avoids all replicas of a group after its start, and then calls one whose disk becomes slow.
 raftkit_test(property/simulated_calls_leave_slow_follower COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 1644389724)
 

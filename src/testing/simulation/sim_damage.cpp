@@ -193,15 +193,19 @@ void damage_all_copies(SimWorld& world, SimGroup& group) {
   const auto is_repairing = [](const SimReplica* each) {
     return each->is_up() && !each->driver().is_sound();
   };
+  // One of two copies may take an older snapshot, which the other has sent before it noticed. It is
+  // then a source for the other, so both must heal. (R3)
+  const bool may_heal = !group.is_on_disk && copies.size() == 2;
+  const auto is_stuck = [&] { return std::ranges::all_of(copies, is_repairing); };
+  const auto has_healed = [&] { return may_heal && std::ranges::all_of(copies, is_whole); };
   copies.front()->compare();
   world.await(seconds(60), "damage to all copies is not noticed", [&] {
-    return std::ranges::all_of(copies, is_repairing);
+    return is_stuck() || has_healed();
   });
   world.run_for(seconds(5));
-  const bool is_stuck = std::ranges::all_of(copies, is_repairing);
-  // One of two copies may take an older snapshot, which the other has sent before it noticed. (R3)
-  if (!is_stuck && !group.is_on_disk && copies.size() == 2) return;
-  require(is_stuck, "damage: a copy is repaired without a source");
+  if (may_heal && !is_stuck())
+    return world.await(seconds(60), "a repaired copy does not repair the other one", has_healed);
+  require(is_stuck(), "damage: a copy is repaired without a source");
   require_refusals(world, group);
 }
 
