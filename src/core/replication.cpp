@@ -111,8 +111,8 @@ void Raft::on_append_rejected(Progress& progress, const AppendResponse& response
 
 void Raft::on_append_accepted(Leader& self, Progress& progress, Index index) {
   const bool is_news = progress.maybe_update(index);
-  // Only an empty probe is answered without news. Otherwise the answer is an old one. If each of
-  // those restarted the replication, the repeated appends would cause ever more old answers.
+  // The answer to a probe with entries is always news. If an earlier answer restarted the
+  // replication instead, the repeated appends would cause ever more answers without news.
   // An answer from before the log does not say where the member's log ends. One that was to depose
   // an old leader, and meets a new one of the same term, looks like that.
   const bool ends_probe =
