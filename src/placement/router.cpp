@@ -93,17 +93,19 @@ std::vector<NodeId> Router::reachable_voters(GroupId group) const {
   return hosts;
 }
 
+/// A host is avoided for longer than it takes all replicas to give a call back.
+std::uint64_t Router::avoidance_ticks() const {
+  return (3 + 2 * site_.rules().replicas) * site_.timeout_ticks();
+}
+
 /// Each replica first gets the chance to answer promptly. If all have failed since the last prompt
-/// answer, they are slow alike, and the call must stay with one. So a host is avoided for longer
-/// than it takes all replicas to give a call back. The list may also be out of date, or have no
-/// quorum, so after some failures any host gets its turn.
+/// answer, they are slow alike, and the call must stay with one. The list may also be out of date,
+/// or have no quorum, so after some failures any host gets its turn.
 Router::Choice Router::pick(GroupId group) {
   Way& way = ways_[group];
-  const std::uint64_t avoided_for = (3 + 2 * site_.rules().replicas) * site_.timeout_ticks();
-  std::erase_if(way.failed_at,
-                [&](const auto& each) { return each.second + avoided_for <= site_.now(); });
+  std::erase_if(way.avoided, [&](const auto& each) { return each.second.ends_at <= site_.now(); });
   const auto is_promising = [&](NodeId host) {
-    return !way.failed_at.contains(host) &&
+    return !way.avoided.contains(host) &&
            (host == site_.id() ? local_.usable({group, Demand::prompt}) != nullptr
                                : site_.requests().can_reach(host));
   };
@@ -115,9 +117,9 @@ Router::Choice Router::pick(GroupId group) {
     return {way.host = *next, Demand::prompt};
   // A failure from before the last prompt answer says little. But prompt queries must not keep slow
   // commands moving, so such failures are forgiven only once in each period of avoidance.
-  const auto is_old = [&](const auto& each) { return each.second < way.answered_at; };
-  if (site_.now() >= way.forgives_from && std::erase_if(way.failed_at, is_old) > 0) {
-    way.forgives_from = site_.now() + avoided_for;
+  const auto is_old = [&](const auto& each) { return each.second.failed_at < way.answered_at; };
+  if (site_.now() >= way.forgives_from && std::erase_if(way.avoided, is_old) > 0) {
+    way.forgives_from = site_.now() + avoidance_ticks();
     return pick(group);
   }
   if (site_.requests().can_reach(way.host)) return {way.host};
@@ -138,17 +140,21 @@ void Router::learn(GroupId group, NodeId host, std::uint64_t sent_at, const Outc
   if (outcome.error == Errc{} || outcome.is_final) {
     const bool is_late = site_.now() - sent_at > site_.timeout_ticks();
     if (!is_late) {
-      way.failed_at.erase(host);
+      way.avoided.erase(host);
       way.answered_at = site_.now();
     }
     const bool follows_hint = site_.requests().can_reach(outcome.leader) &&
-                              (is_late || !way.failed_at.contains(outcome.leader));
+                              (is_late || !way.avoided.contains(outcome.leader));
     way.failures = 0;
     way.host = follows_hint ? outcome.leader : host;
     return;
   }
   if (outcome.error == Errc::command_too_large || outcome.error == Errc::invalid_argument) return;
-  way.failed_at[host] = site_.now();
+  // A full queue may be empty a moment later, so it does not show that the host is slow.
+  const std::uint64_t ticks =
+      outcome.error == Errc::overloaded ? site_.timeout_ticks() : avoidance_ticks();
+  Avoidance& avoidance = way.avoided[host];
+  avoidance = {site_.now(), std::max(avoidance.ends_at, site_.now() + ticks)};
   if (host != way.host) return;  // Another call has moved on already.
   way.host = {};
   ++way.failures;

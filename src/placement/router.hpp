@@ -56,12 +56,16 @@ class Router {
  private:
   class Route;
   class Budget;
+  struct Avoidance {
+    std::uint64_t failed_at = 0;
+    std::uint64_t ends_at = 0;
+  };
   struct Way {
     NodeId host;  // the other host that is asked
     std::size_t failures = 0;
-    std::map<NodeId, std::uint64_t> failed_at;  // the hosts that are avoided
-    std::uint64_t answered_at = 0;              // when a host has last answered promptly
-    std::uint64_t forgives_from = 0;            // when pick() may next forget old failures
+    std::map<NodeId, Avoidance> avoided;
+    std::uint64_t answered_at = 0;    // when a host has last answered promptly
+    std::uint64_t forgives_from = 0;  // when pick() may next forget old failures
     std::shared_ptr<runtime::SessionCommands> session;
     std::map<SessionId, std::uint64_t> eras;  // in which its latest sessions were opened
   };
@@ -92,6 +96,7 @@ class Router {
                       std::vector<NodeId> hosts,
                       base::UniqueFunction<void(NodeId)> done);
   [[nodiscard]] std::vector<NodeId> reachable_voters(GroupId group) const;
+  [[nodiscard]] std::uint64_t avoidance_ticks() const;
 
   Site& site_;
   LocalCalls& local_;

@@ -77,6 +77,9 @@ raftkit_test(property/simulated_calls_leave_slow_follower COMMAND $<TARGET_FILE:
 # The replica that has served a host's calls becomes slow, while that host still avoids the others for old failures.
 raftkit_test(property/simulated_calls_return_to_avoided_hosts COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 78000207)
 
+# All replicas refuse one command for a moment. A later call must not settle on the replica that is blocked.
+raftkit_test(property/simulated_calls_after_overload COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 2535108612)
+
 # A move begins 150 ms after the operator has retired a lost host.
 raftkit_test(property/simulated_prompt_retirement COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 2418031179)
 
