@@ -30,7 +30,9 @@ void GroupClock::anchor_at(EntryId entry) {
   last_ = entry;
 }
 
+/// The repair of a log can bring a snapshot with stamps that would have set the clock back.
 void GroupClock::begin(EntryId last) {
+  if (last_ != EntryId() && last != last_) clock_->set(0);
   anchor_at(last);
   has_seen_stamp_ = false;
 }

@@ -53,6 +53,9 @@ raftkit_test(property/simulated_sole_image COMMAND $<TARGET_FILE:raftkit-sim> --
 # While a replica repairs its log, a faster member that lacks its last command tells it the time.
 raftkit_test(property/simulated_time_in_repair COMMAND $<TARGET_FILE:raftkit-sim> --damage --unequal --seed 3548538878)
 
+# A replica with a fast clock repairs its log with a snapshot, which has commands that it has never seen.
+raftkit_test(property/simulated_time_after_repair COMMAND $<TARGET_FILE:raftkit-sim> --damage --seed 2535108980)
+
 # A host goes down between the removal of its replica and the erasure, and returns after a recovery of that group.
 raftkit_test(property/simulated_removal_before_recovery COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 3548538894)
 

@@ -55,6 +55,18 @@ TEST_CASE("A stamp sets a faster follower back, unless groups share its clock", 
   CHECK(follower.shown->now() == (is_shared ? 2'100 : 2'000));
 }
 
+TEST_CASE("A replica keeps its time after a repair only if its log is the same", "[sessions][T1]") {
+  Keeper replica;
+  replica.shown->observe(900);
+  replica.append(at(2, 5), stamped(1'000));
+  replica.local += 1'100;
+  const bool has_grown = GENERATE(false, true);
+
+  replica.clock.begin(has_grown ? at(3, 8) : at(2, 5));
+
+  CHECK(replica.shown->now() == (has_grown ? 900 : 2'100));
+}
+
 TEST_CASE("A leader's own entries do not set its clock back", "[sessions][T1]") {
   Keeper leader;
   leader.shown->observe(500);
