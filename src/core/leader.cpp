@@ -12,7 +12,7 @@ void Raft::tick_leader(Leader& self) {
     timer_.elapsed = 0;
     if (blocks_remaining_voters(self)) {
       become_follower(ballot_.term, std::nullopt, "no data voter that remains a member answers");
-      // The other voter needs an election timeout to learn the witness's term, and up to two more
+      // The witness stays loyal for an election timeout, and the other voter needs up to two more
       // to campaign.
       timer_.randomized_timeout += 3 * options_.election_timeout_ticks;
       return;

@@ -201,6 +201,7 @@ Raft::TermCheck Raft::check_term(const Envelope& envelope) {
       (answer->granted || answer->outranks)) {
     return TermCheck::proceed;  // it carries the term we asked about, which nobody is in yet
   }
+  const bool campaigns_again = answer != nullptr && is_outrun(envelope.from, envelope.term);
   // Otherwise a candidate with a shorter log and a shorter timeout could keep this node from ever
   // campaigning. A vote that is granted restarts the timer. [thesis §3.4]
   const bool keeps_waiting = std::holds_alternative<VoteRequest>(envelope.message) &&
@@ -209,7 +210,7 @@ Raft::TermCheck Raft::check_term(const Envelope& envelope) {
   const bool from_leader = is_from_leader(envelope.message);
   become_follower(
       envelope.term, from_leader ? std::optional(envelope.from) : std::nullopt, "higher term seen");
-  timer_.elapsed = waited;
+  timer_.elapsed = campaigns_again ? timer_.randomized_timeout : waited;
   return TermCheck::proceed;
 }
 

@@ -56,6 +56,9 @@ raftkit_test(property/simulated_time_in_repair COMMAND $<TARGET_FILE:raftkit-sim
 # A replica with a fast clock repairs its log with a snapshot, which has commands that it has never seen.
 raftkit_test(property/simulated_time_after_repair COMMAND $<TARGET_FILE:raftkit-sim> --damage --seed 2535108980)
 
+# A member that has missed its removal has a short election timeout, and keeps raising the witness's term.
+raftkit_test(property/simulated_outrun_candidate COMMAND $<TARGET_FILE:raftkit-sim> --witness --unequal --seed 2535108922)
+
 # A host goes down between the removal of its replica and the erasure, and returns after a recovery of that group.
 raftkit_test(property/simulated_removal_before_recovery COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 3548538894)
 

@@ -182,6 +182,22 @@ TEST_CASE("After a split vote, the newer log counts for more than the lower ID",
   CHECK(cores.messages<VoteRequest>(3, 5).size() == 1);
 }
 
+TEST_CASE("A candidate whose term is too old for the witness campaigns again after one tick",
+          "[witness][W10]") {
+  const bool pre_vote = GENERATE(true, false);
+  Cores cores({2, 1}, [pre_vote](RaftOptions& options) { options.pre_vote = pre_vote; });
+  cores.lose({1});
+  cores.core(3).node.forget_leader();
+  REQUIRE(cores.core(3).node.step({{}, NodeId{1}, NodeId{3}, Term{9}, VoteRequest{}}));
+  cores.core(2).node.campaign();
+  cores.settle();
+  REQUIRE(cores.status(2).term == Term{9});
+
+  cores.tick_only(2);
+
+  CHECK(cores.leads(2));
+}
+
 TEST_CASE("A learner hears from the witness that its promotion is committed", "[witness][W12]") {
   const bool pre_vote = GENERATE(true, false);
   Cores cores({2, 1}, [pre_vote](RaftOptions& options) { options.pre_vote = pre_vote; });
