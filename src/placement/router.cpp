@@ -150,9 +150,12 @@ void Router::learn(GroupId group, NodeId host, std::uint64_t sent_at, const Outc
     return;
   }
   if (outcome.error == Errc::command_too_large || outcome.error == Errc::invalid_argument) return;
-  // A full queue may be empty a moment later, so it does not show that the host is slow.
-  const std::uint64_t ticks =
-      outcome.error == Errc::overloaded ? site_.timeout_ticks() : avoidance_ticks();
+  // A full queue may be empty a moment later, so it does not show that the host is slow. That host
+  // is avoided only until one call can have tried all other replicas.
+  const std::uint64_t ticks_per_attempt = site_.ticks_in(runtime::kLongestSessionPause) + 2;
+  const std::uint64_t ticks = outcome.error == Errc::overloaded
+                                  ? (site_.rules().replicas - 1) * ticks_per_attempt
+                                  : avoidance_ticks();
   Avoidance& avoidance = way.avoided[host];
   avoidance = {site_.now(), std::max(avoidance.ends_at, site_.now() + ticks)};
   if (host != way.host) return;  // Another call has moved on already.
