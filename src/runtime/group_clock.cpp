@@ -35,6 +35,7 @@ void GroupClock::begin(EntryId last) {
   if (last_ != EntryId() && last != last_) clock_->set(0);
   anchor_at(last);
   has_seen_stamp_ = false;
+  if (early_) take(as_of_now(*std::exchange(early_, std::nullopt)));
 }
 
 std::uint64_t GroupClock::horizon() const {

@@ -67,6 +67,18 @@ TEST_CASE("A replica keeps its time after a repair only if its log is the same",
   CHECK(replica.shown->now() == (has_grown ? 900 : 2'100));
 }
 
+TEST_CASE("A replica takes the time of a longer log once a repair has brought that log",
+          "[sessions][T2]") {
+  Keeper replica;
+  replica.append(at(2, 5), stamped(1'000));
+  replica.clock.take({at(3, 8), 9'001});
+  replica.local += 100;
+
+  replica.clock.begin(at(3, 8));
+
+  CHECK(replica.shown->now() == 9'100);
+}
+
 TEST_CASE("A leader's own entries do not set its clock back", "[sessions][T1]") {
   Keeper leader;
   leader.shown->observe(500);
