@@ -201,7 +201,12 @@ Raft::TermCheck Raft::check_term(const Envelope& envelope) {
       (answer->granted || answer->outranks)) {
     return TermCheck::proceed;  // it carries the term we asked about, which nobody is in yet
   }
-  const bool campaigns_again = answer != nullptr && is_outrun(envelope.from, envelope.term);
+  // The campaign was for too old a term. After another timeout, a member with a shorter one might
+  // have raised the term again. (W10)
+  const bool campaigns_again =
+      answer != nullptr &&
+      (role() == Role::candidate ||
+       (role() == Role::pre_candidate && envelope.term.value > ballot_.term.value + 1));
   // Otherwise a candidate with a shorter log and a shorter timeout could keep this node from ever
   // campaigning. A vote that is granted restarts the timer. [thesis §3.4]
   const bool keeps_waiting = std::holds_alternative<VoteRequest>(envelope.message) &&

@@ -209,7 +209,6 @@ class Raft {
   void expect_first_answers(Leader& self) const;
   void feed_witnesses(Leader& self);
   [[nodiscard]] bool blocks_remaining_voters(const Leader& self) const;
-  [[nodiscard]] bool is_outrun(NodeId voter, Term term) const;
   /// Returns the last entry that the member may get.
   [[nodiscard]] Index last_for(const Progress& progress) const;
   void repeat_pre_votes(const PreCandidate& self);

@@ -73,14 +73,6 @@ bool Raft::blocks_remaining_voters(const Leader& self) const {
   });
 }
 
-/// Returns whether a witness has refused this node's campaign because its term is too old. After
-/// another timeout, a member with a shorter one might have raised the term again. (W10)
-bool Raft::is_outrun(NodeId voter, Term term) const {
-  if (!membership_->is_witness(voter)) return false;
-  return role() == Role::candidate ||
-         (role() == Role::pre_candidate && term.value > ballot_.term.value + 1);
-}
-
 Index Raft::last_for(const Progress& progress) const {
   return progress.is_witness() ? std::get<Leader>(state_).reliance.limit() : log_.last();
 }

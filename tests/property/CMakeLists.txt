@@ -59,6 +59,9 @@ raftkit_test(property/simulated_time_after_repair COMMAND $<TARGET_FILE:raftkit-
 # A member that has missed its removal has a short election timeout, and keeps raising the witness's term.
 raftkit_test(property/simulated_outrun_candidate COMMAND $<TARGET_FILE:raftkit-sim> --witness --unequal --seed 2535108922)
 
+# A voter with a short election timeout has missed the addition of the only other voter, and keeps raising its own term.
+raftkit_test(property/simulated_outrun_newcomer COMMAND $<TARGET_FILE:raftkit-sim> --owned --unequal --seed 2882885577)
+
 # A host goes down between the removal of its replica and the erasure, and returns after a recovery of that group.
 raftkit_test(property/simulated_removal_before_recovery COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 3548538894)
 

@@ -250,6 +250,20 @@ TEST_CASE("A candidate of an older term hears the term of a voter that does not 
   }
 }
 
+TEST_CASE("A candidate that is refused for its old term campaigns again after one tick",
+          "[core][election]") {
+  CoreBench bench({.term = 5, .tune = [](RaftOptions& options) { options.pre_vote = false; }});
+  bench.node().campaign();
+  bench.run();
+  REQUIRE(bench.receive(2, 9, VoteResponse{VoteKind::election, false}));
+  REQUIRE(bench.status().role == Role::follower);
+
+  bench.node().tick();
+
+  CHECK(bench.status().role == Role::candidate);
+  CHECK(bench.status().term == Term{10});
+}
+
 TEST_CASE("A leader that is told to campaign goes on leading in its term", "[core][election]") {
   CoreBench bench;
   bench.lead();
