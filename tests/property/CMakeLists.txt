@@ -62,6 +62,9 @@ raftkit_test(property/simulated_outrun_candidate COMMAND $<TARGET_FILE:raftkit-s
 # A voter with a short election timeout has missed the addition of the only other voter, and keeps raising its own term.
 raftkit_test(property/simulated_outrun_newcomer COMMAND $<TARGET_FILE:raftkit-sim> --owned --unequal --seed 2882885577)
 
+# The leader's disk hangs while it syncs the removal of the witness, and one of the remaining voters does not hear the leader.
+raftkit_test(property/simulated_blocked_during_change COMMAND $<TARGET_FILE:raftkit-sim> --witness --unequal --seed 59899180220651)
+
 # A host goes down between the removal of its replica and the erasure, and returns after a recovery of that group.
 raftkit_test(property/simulated_removal_before_recovery COMMAND $<TARGET_FILE:raftkit-sim> --placed --seed 3548538894)
 

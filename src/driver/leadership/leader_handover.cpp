@@ -152,7 +152,7 @@ void LeaderHandover::tick(const View& view, const Writes& writes) {
   if (is_unsound_) update_hold_back();
   if (leads && is_unsound_) leave_damage(view.now);
   watch_workers(view, writes);
-  watch_quorum();
+  watch_quorum(writes);
   if (leads && (log_.is_late() || state_machine_.is_late())) {
     leave_stall(writes);
   } else {
@@ -189,10 +189,12 @@ std::vector<NodeId> LeaderHandover::working(std::vector<NodeId> members) const {
 
 /// The disk of node 1 hangs, and its link to node 3 is cut. It sees no quorum that could elect a
 /// successor, although nodes 2 and 3 are one.
-void LeaderHandover::watch_quorum() {
+void LeaderHandover::watch_quorum(const Writes& writes) {
   const std::uint32_t before = std::exchange(blocked_ticks_, 0);
   if (node_.soft_state().role != Role::leader || !reports_.knows_one_that_cannot_write()) return;
-  const RaftStatus status = node_.status();
+  // As in leave_stall(), the followers may have applied a change that this node is still syncing.
+  RaftStatus status = node_.status();
+  if (auto next = writes.membership_being_synced()) status.membership = std::move(next);
   const auto find = [&](NodeId voter) -> const ProgressStatus* {
     const auto member = std::ranges::find(status.progress, voter, &ProgressStatus::node);
     return member != status.progress.end() && is_responding(*member, connected_) ? &*member

@@ -94,7 +94,7 @@ class LeaderHandover {
 
   [[nodiscard]] std::pair<std::int64_t, Index> rank(const ProgressStatus& voter) const;
   void watch_workers(const View& view, const Writes& writes);
-  void watch_quorum();
+  void watch_quorum(const Writes& writes);
   [[nodiscard]] std::vector<NodeId> working(std::vector<NodeId> members) const;
   void update_hold_back();
   void leave_before_stop();
