@@ -5,7 +5,7 @@
 /// The major version, which is the 1 of 1.2.3.
 #define RAFTKIT_VERSION_MAJOR 0
 /// The minor version, which is the 2 of 1.2.3.
-#define RAFTKIT_VERSION_MINOR 7
+#define RAFTKIT_VERSION_MINOR 8
 /// The patch version, which is the 3 of 1.2.3.
 #define RAFTKIT_VERSION_PATCH 0
 /// The version as one number, for comparisons. Version 1.2.3 is 10203.

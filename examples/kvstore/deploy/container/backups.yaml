@@ -29,7 +29,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: kvstore:0.7.0
+              image: kvstore:0.8.0
               env:
                 - name: ETCDCTL_ENDPOINTS
                   value: http://kvstore:2379
