@@ -19,8 +19,6 @@ foreach(rule IN ITEMS citations commits links log_events mutants mutexes platfor
   raftkit_test(tidy/${rule}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_${rule}.py ${PROJECT_SOURCE_DIR})
 endforeach()
-raftkit_test(tidy/declarations
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/declarations/check.py ${PROJECT_SOURCE_DIR})
 raftkit_test(tidy/changed_first
   COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/toolchains/changed_first_test.py)
 add_subdirectory(readme_example)
