@@ -118,18 +118,15 @@ void add_witness_options(OptionTable& table, MemberOptions& options);
 /// Checks the options of a first start. Call it only while there is no log, because afterwards
 /// these options may hold anything. Gives the members that --initial-cluster names. With
 /// ClusterState::existing their IDs mean nothing, because the running cluster has given others.
-/// Host names are compared in any letter case, and not resolved.
+/// Host names are compared in any letter case. If this member's URLs differ between
+/// --initial-cluster and --initial-advertise-peer-urls, it compares the addresses that `look_up`
+/// gives, as etcd and launch() do.
 ///
 /// Errors:
 /// - invalid_option: The message names the option, its value and the remedy.
 /// - not_supported: member_id() cannot compute an ID.
-[[nodiscard]] Result<InitialCluster> validate_bootstrap(const MemberOptions& options);
-/// Checks the options of a first start, and resolves host names as etcd and launch() do. If this
-/// member's URLs differ between --initial-cluster and --initial-advertise-peer-urls, it compares
-/// the addresses that `look_up` gives. The result and the errors are those of the overload without
-/// `look_up`.
 [[nodiscard]] Result<InitialCluster> validate_bootstrap(const MemberOptions& options,
-                                                        const HostLookup& look_up);
+                                                        const HostLookup& look_up = {});
 
 // For options of an embedder that hold URLs; `option` is the name without dashes.
 

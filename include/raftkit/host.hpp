@@ -147,20 +147,6 @@ class Host {
         std::move(options));
   }
 
-  /// Starts this host's replica of `group` with `options` as GroupOptions::node, and defaults for
-  /// the other GroupOptions. The result and the errors are those of the overload that takes
-  /// GroupOptions.
-  template <class CompletionToken>
-  auto async_start_group(GroupId group,
-                         NodeOptions options,
-                         StateMachine& state_machine,
-                         CompletionToken&& token) {
-    return async_start_group(group,
-                             GroupOptions{.node = std::move(options)},
-                             state_machine,
-                             std::forward<CompletionToken>(token));
-  }
-
   /// Erases the data of a group that is not running, and completes with void(Result<void>). An
   /// owned replica is stopped first. That replica can never start again, so remove it from its
   /// group first. The host can get a new replica of the group later.

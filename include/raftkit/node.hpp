@@ -328,26 +328,7 @@ class Node {
   /// Starts a repair of this replica, for damage that the application has found outside the node's
   /// calls. Inside those calls, throw StateDamaged instead. `what` describes the damage, and
   /// `meanwhile` says whether the replica serves until the new state arrives. Threads: any.
-  void repair_damage(std::string what, UntilRepaired meanwhile);
-  // An ordinary overload or a default argument would break programs that bind this function.
-  // docs/decisions/0038-compatibility.md explains the two forms.
-#ifdef __clang__
-  void report_damage(std::string what) {
-    repair_damage(std::move(what), UntilRepaired::stop_serving);
-  }
-  void report_damage(std::string what,
-                     UntilRepaired meanwhile,
-                     const char* const __attribute__((pass_object_size(0))) = "") {
-    repair_damage(std::move(what), meanwhile);
-  }
-#else
-  /// Calls repair_damage() with UntilRepaired::stop_serving. A direct call may pass another
-  /// UntilRepaired as its second argument. To bind that argument, use repair_damage(). Threads:
-  /// any.
-  [[gnu::gnu_inline, gnu::always_inline]] inline void report_damage(std::string what, ...) {
-    forward_damage(&what, __builtin_va_arg_pack_len(), __builtin_va_arg_pack());
-  }
-#endif
+  void repair_damage(std::string what, UntilRepaired meanwhile = UntilRepaired::stop_serving);
   /// Ends a repair with UntilRepaired::keep_serving, because the application has mended its state
   /// itself. It has no effect on any other repair. Threads: any.
   void report_intact();
@@ -737,7 +718,6 @@ class Node {
                     detail::Completion<error_code, Index> done);
   void capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);
   void snapshot(detail::Completion<error_code, Index> done);
-  void forward_damage(std::string* what, int further_arguments, ...);
   void compare(detail::Completion<error_code, DigestComparison> done);
 
   std::shared_ptr<runtime::Group> impl_;

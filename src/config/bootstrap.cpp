@@ -125,10 +125,6 @@ Result<void> check_distinct(const MemberUrls& members) {
 
 }  // namespace
 
-Result<InitialCluster> validate_bootstrap(const MemberOptions& options) {
-  return validate_bootstrap(options, {});
-}
-
 Result<InitialCluster> validate_bootstrap(const MemberOptions& options, const HostLookup& look_up) {
   if (const auto checked = check_name_and_urls(options); !checked) return checked.error();
   const auto members = parse_initial_cluster(options.initial_cluster);

@@ -1,6 +1,5 @@
 #include "raftkit/node.hpp"
 
-#include <cstdarg>
 #include <limits>
 #include <sstream>
 
@@ -226,24 +225,6 @@ void Node::snapshot(detail::Completion<error_code, Index> done) {
 void Node::compare(detail::Completion<error_code, DigestComparison> done) {
   impl_->ask(
       [done = std::move(done)](Driver& own) mutable { own.comparisons().ask(std::move(done)); });
-}
-
-#ifndef __clang__
-// Only a call through a pointer gets here.
-void Node::report_damage(std::string what, ...) {
-  repair_damage(std::move(what), UntilRepaired::stop_serving);
-}
-#endif
-
-void Node::forward_damage(std::string* what, int further_arguments, ...) {
-  std::va_list further;
-  va_start(further, further_arguments);
-  // The ABI passes the enum as an int.
-  const bool serves = further_arguments == 1 &&
-                      va_arg(further, int) == static_cast<int>(UntilRepaired::keep_serving);
-  va_end(further);
-  repair_damage(std::move(*what),
-                serves ? UntilRepaired::keep_serving : UntilRepaired::stop_serving);
 }
 
 void Node::repair_damage(std::string what, UntilRepaired meanwhile) {

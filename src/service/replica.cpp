@@ -121,7 +121,7 @@ Result<void> Replica::read_here(const CallLimits& limits, const Reader& look) co
     const auto pinned = held.node->state_machine().pin_state_for_thread();
     look(held.node->state_machine());
   } catch (const StateDamaged& found) {
-    held.node->report_damage(found.what());
+    held.node->repair_damage(found.what());
     return Error(Errc::damaged, found.what());
   }
   return {};

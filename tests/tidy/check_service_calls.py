@@ -14,7 +14,6 @@ COUNTERPARTS = {
     "find": "replica",
     "is_stored": "stored_groups",
     "node_options": "start",  # HostLaunchOptions::tune_group gets them.
-    "report_damage": "repair_damage",
     "start_group": "start_replica",
     "state_machine": "read_in_parallel",
     "subscribe": "start",  # ServiceOptions::on_status

@@ -43,19 +43,17 @@ struct LogStorageSuiteOptions {
   std::size_t damages = 400;
 };
 
-using LogStorageCase = ConformanceCase;
-
 /// Those that the subject can be tried with. The cases for raftkit/shared_log.hpp pass without
 /// checking anything, and say so, if the log does not implement SharedLog.
 [[nodiscard]] std::vector<std::string> log_storage_case_names(const LogStorageSubject& subject);
 
 /// Runs one case. An unknown name fails.
-[[nodiscard]] LogStorageCase run_log_storage_case(std::string_view name,
-                                                  const LogStorageSubject& subject,
-                                                  const LogStorageSuiteOptions& options = {});
+[[nodiscard]] ConformanceCase run_log_storage_case(std::string_view name,
+                                                   const LogStorageSubject& subject,
+                                                   const LogStorageSuiteOptions& options = {});
 
 /// Runs all of them.
-[[nodiscard]] std::vector<LogStorageCase> check_log_storage(
+[[nodiscard]] std::vector<ConformanceCase> check_log_storage(
     const LogStorageSubject& subject, const LogStorageSuiteOptions& options = {});
 
 }  // namespace raftkit::testing

@@ -163,8 +163,6 @@ std::ostream& operator<<(std::ostream& out, const SimFaultStep& step);
 [[nodiscard]] constexpr bool cuts_paths_in_turn(std::uint64_t seed) {
   return seed % 16 == 13;
 }
-/// A random plan of some of the faults: which, how often and for how long follows from the seed.
-[[nodiscard]] SimFaultPlan make_fault_plan(std::uint64_t seed, std::chrono::milliseconds duration);
 
 /// What a simulated member gives to its state machine at each start.
 struct SimMember {
@@ -349,7 +347,8 @@ struct SimulationOptions {
   std::function<SimComplaint(const SimRead&)> check_watch = {};
 };
 
-/// A random plan of the faults that fit the options' groups and witness.
+/// Returns a random plan of the faults that fit the options' groups and witness. The seed decides
+/// which faults it has, how often and for how long.
 [[nodiscard]] SimFaultPlan make_fault_plan(const SimulationOptions& options);
 
 /// Rare situations that a run may get into, e.g. "leader: two at once": what a test that means to

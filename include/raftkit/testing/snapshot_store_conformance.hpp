@@ -45,20 +45,18 @@ struct SnapshotStoreSuiteOptions {
   std::size_t damages = 400;
 };
 
-using SnapshotStoreCase = ConformanceCase;
-
 /// Those that the subject can be tried with.
 [[nodiscard]] std::vector<std::string> snapshot_store_case_names(
     const SnapshotStoreSubject& subject);
 
 /// Runs one case. An unknown name fails.
-[[nodiscard]] SnapshotStoreCase run_snapshot_store_case(
+[[nodiscard]] ConformanceCase run_snapshot_store_case(
     std::string_view name,
     const SnapshotStoreSubject& subject,
     const SnapshotStoreSuiteOptions& options = {});
 
 /// Runs all of them. They need up to 80 MiB of memory, or 30 MiB of disk.
-[[nodiscard]] std::vector<SnapshotStoreCase> check_snapshot_store(
+[[nodiscard]] std::vector<ConformanceCase> check_snapshot_store(
     const SnapshotStoreSubject& subject, const SnapshotStoreSuiteOptions& options = {});
 
 }  // namespace raftkit::testing

@@ -51,8 +51,6 @@ struct TransportSuiteOptions {
   std::size_t max_queue_bytes = std::size_t{96} << 20;
 };
 
-using TransportCase = ConformanceCase;
-
 /// Makes a new network; each case has its own.
 using TransportNetworkFactory = std::function<std::unique_ptr<TransportNetwork>()>;
 
@@ -60,12 +58,12 @@ using TransportNetworkFactory = std::function<std::unique_ptr<TransportNetwork>(
 
 /// Runs one case. An unknown name fails. If the transport is not a GroupTransport, the cases for
 /// hosts pass with a `what` that begins with "skipped".
-[[nodiscard]] TransportCase run_transport_case(std::string_view name,
-                                               const TransportNetworkFactory& factory,
-                                               const TransportSuiteOptions& options = {});
+[[nodiscard]] ConformanceCase run_transport_case(std::string_view name,
+                                                 const TransportNetworkFactory& factory,
+                                                 const TransportSuiteOptions& options = {});
 
 /// Runs all of them.
-[[nodiscard]] std::vector<TransportCase> check_transport(const TransportNetworkFactory& factory,
-                                                         const TransportSuiteOptions& options = {});
+[[nodiscard]] std::vector<ConformanceCase> check_transport(
+    const TransportNetworkFactory& factory, const TransportSuiteOptions& options = {});
 
 }  // namespace raftkit::testing

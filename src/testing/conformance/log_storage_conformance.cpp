@@ -25,14 +25,14 @@ std::vector<std::string> log_storage_case_names(const LogStorageSubject& subject
   return names_of(cases(subject));
 }
 
-LogStorageCase run_log_storage_case(std::string_view name,
-                                    const LogStorageSubject& subject,
-                                    const LogStorageSuiteOptions& options) {
+ConformanceCase run_log_storage_case(std::string_view name,
+                                     const LogStorageSubject& subject,
+                                     const LogStorageSuiteOptions& options) {
   return run_named(name, cases(subject), on_a_bench<LogStorageBench>(subject, options));
 }
 
-std::vector<LogStorageCase> check_log_storage(const LogStorageSubject& subject,
-                                              const LogStorageSuiteOptions& options) {
+std::vector<ConformanceCase> check_log_storage(const LogStorageSubject& subject,
+                                               const LogStorageSuiteOptions& options) {
   return run_all(cases(subject), on_a_bench<LogStorageBench>(subject, options));
 }
 

@@ -20,14 +20,14 @@ std::vector<std::string> snapshot_store_case_names(const SnapshotStoreSubject& s
   return names_of(cases(subject));
 }
 
-SnapshotStoreCase run_snapshot_store_case(std::string_view name,
-                                          const SnapshotStoreSubject& subject,
-                                          const SnapshotStoreSuiteOptions& options) {
+ConformanceCase run_snapshot_store_case(std::string_view name,
+                                        const SnapshotStoreSubject& subject,
+                                        const SnapshotStoreSuiteOptions& options) {
   return run_named(name, cases(subject), on_a_bench<SnapshotStoreBench>(subject, options));
 }
 
-std::vector<SnapshotStoreCase> check_snapshot_store(const SnapshotStoreSubject& subject,
-                                                    const SnapshotStoreSuiteOptions& options) {
+std::vector<ConformanceCase> check_snapshot_store(const SnapshotStoreSubject& subject,
+                                                  const SnapshotStoreSuiteOptions& options) {
   return run_all(cases(subject), on_a_bench<SnapshotStoreBench>(subject, options));
 }
 

@@ -33,14 +33,14 @@ std::vector<std::string> transport_case_names() {
   return names_of(all_cases());
 }
 
-TransportCase run_transport_case(std::string_view name,
-                                 const TransportNetworkFactory& factory,
-                                 const TransportSuiteOptions& options) {
+ConformanceCase run_transport_case(std::string_view name,
+                                   const TransportNetworkFactory& factory,
+                                   const TransportSuiteOptions& options) {
   return run_named(name, all_cases(), on_a_network(factory, options));
 }
 
-std::vector<TransportCase> check_transport(const TransportNetworkFactory& factory,
-                                           const TransportSuiteOptions& options) {
+std::vector<ConformanceCase> check_transport(const TransportNetworkFactory& factory,
+                                             const TransportSuiteOptions& options) {
   return run_all(all_cases(), on_a_network(factory, options));
 }
 

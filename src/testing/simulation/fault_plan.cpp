@@ -355,10 +355,6 @@ std::ostream& operator<<(std::ostream& out, const SimFaultStep& step) {
   return step.group == 0 ? out : out << " in group " << step.group;
 }
 
-SimFaultPlan make_fault_plan(std::uint64_t seed, std::chrono::milliseconds duration) {
-  return make_fault_plan({.seed = seed, .duration = duration});
-}
-
 SimFaultPlan make_fault_plan(const SimulationOptions& options) {
   SimFaultPlan plan = draw_faults(options);
   if (options.previous_release) add_upgrade(plan, options);

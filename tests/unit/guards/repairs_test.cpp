@@ -236,7 +236,7 @@ TEST_CASE("Without a majority all replicas serve on, and nothing is repaired una
 
   CHECK(group.compare(0, 3).is_disputed());
   CHECK((group.read(0) == 29 && group.read(1) == 72 && group.read(2) == 85));
-  std::bind_front(&Node::report_damage, &group.node(0))("a wrong checksum");
+  group.node(0).repair_damage("a wrong checksum");
   REQUIRE(group.becomes(0, ReplicaHealth::suspended));
 
   group.node(0).repair();
@@ -253,7 +253,7 @@ TEST_CASE("A repair whose named source sends nothing can be given another source
   group.tally(0).count = 29;
   group.tally(1).count = 72;
   REQUIRE(group.compare(0, 3).is_disputed());
-  group.node(0).report_damage("a wrong checksum");
+  group.node(0).repair_damage("a wrong checksum");
   REQUIRE(group.becomes(0, ReplicaHealth::suspended));
   const NodeId silent = group.node(2).status().id;
   group.stop(2);
@@ -269,7 +269,7 @@ TEST_CASE("A repair copies no state that the other members dispute", "[repairs]"
   Tallies group(GENERATE(node_and_host()));
   group.tally(0).count += 1000;
 
-  group.node(2).report_damage("a wrong checksum");
+  group.node(2).repair_damage("a wrong checksum");
 
   REQUIRE(group.becomes(2, ReplicaHealth::suspended));
   CHECK_FALSE(group.log(2).has("repair_installing"));
@@ -286,7 +286,7 @@ TEST_CASE("A repair that began without a leader still compares its sources", "[r
   Setup alone = group.setup;
   alone.tune = impatient;
   REQUIRE(group.start(2, alone));
-  group.node(2).report_damage("a wrong checksum");
+  group.node(2).repair_damage("a wrong checksum");
   REQUIRE(group.logs(2, "repair_waits"));
 
   REQUIRE(group.start(0, group.setup));
@@ -303,7 +303,7 @@ TEST_CASE("A copy does not help its origin to outvote another member", "[repairs
   };
   group.tally(0).count += 1000;
   group.stop(1);
-  group.node(2).report_damage("a wrong checksum");
+  group.node(2).repair_damage("a wrong checksum");
   REQUIRE(group.logs(2, "repaired"));
   REQUIRE(eventually(is_known_as_copy));
   group.stop(2);  // It must remember that.
@@ -389,12 +389,12 @@ TEST_CASE("A replica that may keep serving does so until another state has arriv
 TEST_CASE("An application can end only a repair during which it has kept serving", "[repairs]") {
   Tallies group(Path::node, {.has_witness = true});
   group.stop(1);
-  group.node(0).report_damage("a wrong checksum", UntilRepaired::keep_serving);
+  group.node(0).repair_damage("a wrong checksum", UntilRepaired::keep_serving);
   REQUIRE(group.logs(0, "repair_started"));
   group.node(0).report_intact();
   CHECK(group.logs(0, "repaired"));
 
-  group.node(0).report_damage("a wrong checksum");
+  group.node(0).repair_damage("a wrong checksum");
   REQUIRE(group.becomes(0, ReplicaHealth::repairing));
   group.node(0).report_intact();
   CHECK(group.read_error(0) == Errc::damaged);
@@ -403,7 +403,7 @@ TEST_CASE("An application can end only a repair during which it has kept serving
 TEST_CASE("A replica that keeps serving stops when a command needs the damaged data", "[repairs]") {
   Tallies group(Path::node, {.has_witness = true, .health = {.max_repairs = 1}});
   group.stop(1);
-  group.node(0).report_damage("a wrong checksum", UntilRepaired::keep_serving);
+  group.node(0).repair_damage("a wrong checksum", UntilRepaired::keep_serving);
   REQUIRE(group.logs(0, "repair_started"));
 
   group.tally(0).is_spoiled = true;
@@ -421,10 +421,10 @@ TEST_CASE("A source that learns of its own damage does not send what it was abou
   group.node(1).async_read_local(
       [held = release.get_future().share()](const ReadPosition&) { return held.get(); },
       [](error_code, bool) {});
-  group.node(0).report_damage("a wrong checksum");
+  group.node(0).repair_damage("a wrong checksum");
   REQUIRE(group.logs(0, "repair_waits"));
 
-  group.node(1).report_damage("a wrong checksum");
+  group.node(1).repair_damage("a wrong checksum");
   REQUIRE(group.becomes(1, ReplicaHealth::repairing));
   release.set_value(true);
   group.stop(1);
@@ -447,7 +447,7 @@ TEST_CASE("Damage stops a member that must not repair, or not again, or has no s
     REQUIRE(group.logs(0, "repaired"));
   }
 
-  group.node(0).report_damage("tally.db is damaged");
+  group.node(0).repair_damage("tally.db is damaged");
 
   CHECK(group.failure(0) == Errc::corrupt_data);
   CHECK_THAT(group.failure(0).message(), Contains("tally.db") && Contains(remedy));

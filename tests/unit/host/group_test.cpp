@@ -180,7 +180,7 @@ TEST_CASE("A session works on a hosted group", "[host]") {
   TextMachine& inner = hosts.new_machine();
   const auto machine = SessionStateMachine::create(inner, clock).value();
   const Hosts::Started started;
-  hosts.host(1)->async_start_group(GroupId{5}, hosts.founder(1, {1}).node, *machine, started);
+  hosts.host(1)->async_start_group(GroupId{5}, hosts.founder(1, {1}), *machine, started);
   REQUIRE_FALSE(hosts.await(started));
   const Reply<Session> opened;
   const Reply<ProposeResult> proposed;

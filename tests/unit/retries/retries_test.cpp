@@ -148,7 +148,7 @@ class Trial {
         full_ = caller_;
         return;
       case Trouble::damage:
-        return caller().report_damage("a checksum is wrong");
+        return caller().repair_damage("a checksum is wrong");
       case Trouble::no_time:
         limits_.timeout = milliseconds(0);
         return;

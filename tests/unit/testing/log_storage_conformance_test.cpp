@@ -10,8 +10,8 @@
 
 using namespace raftkit;  // NOLINT(google-build-using-namespace): domain words of the test
 using raftkit::testing::check_log_storage;
+using raftkit::testing::ConformanceCase;
 using raftkit::testing::log_storage_case_names;
-using raftkit::testing::LogStorageCase;
 using raftkit::testing::LogStorageSubject;
 using raftkit::testing::run_log_storage_case;
 
@@ -43,7 +43,7 @@ Result<LogPtr> open_wal(storage::Disk& disk, const std::string& directory) {
 }
 
 void check_all(const LogStorageSubject& subject) {
-  for (const LogStorageCase& each : check_log_storage(subject)) {
+  for (const ConformanceCase& each : check_log_storage(subject)) {
     CAPTURE(each.name, each.what);
     CHECK(each.passed);
     if (!each.what.empty()) UNSCOPED_INFO(each.name << ": " << each.what);
@@ -78,7 +78,7 @@ std::vector<std::string> failing_cases() {
         if (!log) return log;
         return std::make_unique<Wrong>(*std::move(log));
       }};
-  for (const LogStorageCase& each : check_log_storage(subject, {.survivors = 2, .damages = 50})) {
+  for (const ConformanceCase& each : check_log_storage(subject, {.survivors = 2, .damages = 50})) {
     if (each.passed) continue;
     CHECK_FALSE(each.what.empty());
     names.push_back(each.name);

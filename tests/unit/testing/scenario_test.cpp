@@ -145,7 +145,7 @@ TEST_CASE("A run that fails is shrunk to a short plan that fails alike", "[scena
   while (seed <= 40 && !simulate(revealing(seed)).failure)
     ++seed;
   SimulationOptions options = revealing(seed);
-  REQUIRE(make_fault_plan(seed, options.duration).size() > 10);
+  REQUIRE(make_fault_plan({.seed = seed, .duration = options.duration}).size() > 10);
   std::ostringstream progress;
 
   const auto scenario = shrink(options, &progress);

@@ -303,8 +303,8 @@ TEST_CASE("Options that make no sense are refused", "[simulation]") {
 }
 
 TEST_CASE("A fault plan follows from its seed, and can be read", "[simulation]") {
-  const auto plan = make_fault_plan(9, milliseconds(60'000));
-  const auto again = make_fault_plan(9, milliseconds(60'000));
+  const auto plan = make_fault_plan({.seed = 9, .duration = milliseconds(60'000)});
+  const auto again = make_fault_plan({.seed = 9, .duration = milliseconds(60'000)});
   REQUIRE(plan.size() > 10);
   REQUIRE(again.size() == plan.size());
   std::ostringstream first;

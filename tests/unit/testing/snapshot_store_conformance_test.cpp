@@ -23,9 +23,9 @@ namespace snapshot_store_conformance_test {
 
 using namespace raftkit;  // NOLINT(google-build-using-namespace): domain words of the test
 using raftkit::testing::check_snapshot_store;
+using raftkit::testing::ConformanceCase;
 using raftkit::testing::run_snapshot_store_case;
 using raftkit::testing::snapshot_store_case_names;
-using raftkit::testing::SnapshotStoreCase;
 using raftkit::testing::SnapshotStoreSubject;
 using raftkit::testing::SnapshotStoreSuiteOptions;
 using storage::Disk;
@@ -39,7 +39,7 @@ Result<StorePtr> open_memory(Disk&, const std::string&) {
 }
 
 void check_all(const SnapshotStoreSubject& subject, const SnapshotStoreSuiteOptions& options = {}) {
-  for (const SnapshotStoreCase& each : check_snapshot_store(subject, options)) {
+  for (const ConformanceCase& each : check_snapshot_store(subject, options)) {
     CAPTURE(each.name, each.what);
     CHECK(each.passed);
     if (!each.what.empty()) UNSCOPED_INFO(each.name << ": " << each.what);
