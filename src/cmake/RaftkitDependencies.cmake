@@ -67,17 +67,6 @@ macro(raftkit_find_Boost)
   string(REGEX MATCH "^[0-9]+\\.[0-9]+" raftkit_version_of_Boost "${Boost_VERSION_STRING}")
 endmacro()
 
-# The library does not use it, but kvstore, the tests and programs for earlier releases do.
-macro(raftkit_find_protobuf)
-  # Since release 22 protobuf needs Abseil, which only its own package links. Debian does not ship that package.
-  if(NOT TARGET protobuf::libprotobuf AND NOT TARGET protobuf::libprotobuf-lite)
-    find_package(Protobuf CONFIG QUIET)
-    if(NOT Protobuf_FOUND)
-      find_package(Protobuf MODULE QUIET)
-    endif()
-  endif()
-endmacro()
-
 set(raftkit_target_of_OpenSSL OpenSSL::SSL)
 set(raftkit_debian_package_of_OpenSSL libssl-dev)
 macro(raftkit_find_OpenSSL)

@@ -18,7 +18,7 @@ function(raftkit_bind_late directory)
 endfunction()
 
 # raftkit_note_links(<directory>): adds what the targets in and below the directory link to the property RAFTKIT_PROJECT_LINKS,
-# and notes whether one compiles the output of protoc without linking protobuf, or imports a RocksDB that is not visible here.
+# and notes whether one imports a RocksDB that is not visible here.
 function(raftkit_note_links directory)
   get_property(built DIRECTORY "${directory}" PROPERTY BUILDSYSTEM_TARGETS)
   get_property(imported DIRECTORY "${directory}" PROPERTY IMPORTED_TARGETS)
@@ -27,10 +27,6 @@ function(raftkit_note_links directory)
       get_property(own TARGET ${target} PROPERTY LINK_LIBRARIES)
       get_property(passed_on TARGET ${target} PROPERTY INTERFACE_LINK_LIBRARIES)
       set_property(GLOBAL APPEND PROPERTY RAFTKIT_PROJECT_LINKS "${own};${passed_on}")
-      get_property(sources TARGET ${target} PROPERTY SOURCES)
-      if(sources MATCHES "\\.pb\\.cc" AND NOT ";${own}" MATCHES "(;|-l|lib)protobuf|::PROTOBUF|grpc\\+\\+")
-        set_property(GLOBAL PROPERTY RAFTKIT_PROJECT_LACKS_PROTOBUF TRUE)
-      endif()
     elseif(target MATCHES "^RocksDB::" AND NOT directory STREQUAL raftkit_SOURCE_DIR)
       set_property(GLOBAL PROPERTY RAFTKIT_HIDDEN_ROCKSDB "${directory}")
     endif()
@@ -86,29 +82,4 @@ function(raftkit_warn_of_rocksdb)
     message(WARNING "raftkit::rocksdb needs RocksDB, which CMake did not find; on Debian run: apt install librocksdb-dev; "
                     "elsewhere set CMAKE_PREFIX_PATH.")
   endif()
-endfunction()
-
-# raftkit_pass_on_protobuf(<target>): up to 0.5.0 the component wire linked protobuf. It still does so in a project that relies on
-# that, because one of its targets compiles generated code and links no protobuf itself.
-function(raftkit_pass_on_protobuf wire)
-  set(directory "${CMAKE_SOURCE_DIR}")
-  if(wire MATCHES "::")  # Only this directory sees the imported target.
-    set(directory "${CMAKE_CURRENT_SOURCE_DIR}")
-  endif()
-  cmake_language(EVAL CODE "cmake_language(DEFER DIRECTORY [[${directory}]] CALL raftkit_link_missing_protobuf ${wire})")
-endfunction()
-
-function(raftkit_link_missing_protobuf wire)
-  raftkit_note_links("${CMAKE_CURRENT_SOURCE_DIR}")
-  get_property(lacks_protobuf GLOBAL PROPERTY RAFTKIT_PROJECT_LACKS_PROTOBUF)
-  if(NOT lacks_protobuf)
-    return()
-  endif()
-  raftkit_find_protobuf()
-  foreach(library IN ITEMS protobuf::libprotobuf-lite protobuf::libprotobuf)
-    if(TARGET ${library})
-      target_link_libraries(${wire} INTERFACE $<BUILD_INTERFACE:${library}>)
-      return()
-    endif()
-  endforeach()
 endfunction()

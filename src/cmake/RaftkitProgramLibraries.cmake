@@ -10,7 +10,13 @@ macro(raftkit_note_library name target package)
   endif()
 endmacro()
 
-raftkit_find_protobuf()
+# Since release 22 protobuf needs Abseil, which only its own package links. Debian does not ship that package.
+if(NOT TARGET protobuf::libprotobuf)
+  find_package(Protobuf CONFIG QUIET)
+  if(NOT Protobuf_FOUND)
+    find_package(Protobuf MODULE QUIET)
+  endif()
+endif()
 raftkit_note_library(protobuf protobuf::libprotobuf libprotobuf-dev)
 raftkit_note_library(protoc protobuf::protoc protobuf-compiler)
 

@@ -88,10 +88,6 @@ configure other_protobuf "$here/layer" -DLAYER=wal -DProtobuf_DIR="$here/others"
 
 echo "--- protobuf"
 if grep libprotobuf "$scratch/full/build.ninja" || pkg-config --libs --static raftkit | grep protobuf; then exit 1; fi
-if command -v protoc >/dev/null; then
-  configure protobuf "$here/protobuf"
-  cmake --build "$scratch/protobuf"
-fi
 
 echo "--- pkg-config"
 # compile PROGRAM MODULE SOURCE: as a Makefile would.
