@@ -647,9 +647,9 @@ struct ServiceOptions {
   /// The service calls this whenever Node::subscribe() would, for the replicas of all groups.
   std::function<void(const NodeStatus&)> on_status = {};
   /// The options of the sessions that Replica::propose() opens. With PlacementOptions, commands
-  /// wait up to HostOptions::max_held_bytes instead of `max_waiting_bytes`, and the default of
-  /// `max_answer_bytes` is 16 MiB.
-  SessionClientOptions sessions = {.session = {.max_unanswered = 1024}, .max_waiting_bytes = {}};
+  /// wait up to HostOptions::max_held_bytes instead of `max_waiting_bytes`.
+  SessionClientOptions sessions = {
+      .session = {.max_unanswered = 1024, .max_answer_bytes = std::uint64_t{16} << 20}};
   /// The service calls this once for each term in which a replica here leads its group, when the
   /// replica has applied all commands of earlier leaders. It runs on a thread of its own, and may
   /// block until the token asks it to stop. That happens when the leadership or the Service ends.

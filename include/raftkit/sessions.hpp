@@ -287,9 +287,8 @@ struct SessionClientOptions {
   std::chrono::milliseconds retry_for{30'000};
   /// In a session that opens itself, commands beyond SessionOptions::max_unanswered wait instead of
   /// failing with `overloaded`, while they take less memory than this. Each counts its size and 512
-  /// bytes. In a Service, the bound holds for all groups together. Without a value, it is 64 MiB if
-  /// max_unanswered is 1024, and otherwise 0.
-  std::optional<std::size_t> max_waiting_bytes = 0;
+  /// bytes. In a Service, the bound holds for all groups together. With 0, no command waits.
+  std::size_t max_waiting_bytes = std::size_t{64} << 20;
 
   /// Checks the options, and changes none.
   ///

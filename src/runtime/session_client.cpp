@@ -55,7 +55,10 @@ Session::Session(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Session::Session(Node& node,
                  std::shared_ptr<ClusterClock> clock,
                  const SessionClientOptions& options)
-    : Session(node, std::move(clock), options, std::make_shared<runtime::WaitingRoom>(options)) {}
+    : Session(node,
+              std::move(clock),
+              options,
+              std::make_shared<runtime::WaitingRoom>(options.max_waiting_bytes)) {}
 
 Session::Session(Node& node,
                  std::shared_ptr<ClusterClock> clock,

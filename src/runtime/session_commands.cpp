@@ -14,11 +14,6 @@ bool has_ended(const SessionRoute::Done& done) {
 
 }  // namespace
 
-/// A program that has chosen a lower max_unanswered relies on it as a bound.
-WaitingRoom::WaitingRoom(const SessionClientOptions& options)
-    : limit_bytes_(options.max_waiting_bytes.value_or(
-          options.session.max_unanswered == 1024 ? std::size_t{64} << 20 : 0)) {}
-
 std::shared_ptr<void> WaitingRoom::take_place(std::size_t payload_bytes) {
   constexpr std::size_t bytes_per_call = 512;
   const std::size_t bytes = payload_bytes + bytes_per_call;

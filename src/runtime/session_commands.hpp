@@ -17,7 +17,6 @@ namespace raftkit::runtime {
 class WaitingRoom : public std::enable_shared_from_this<WaitingRoom> {
  public:
   explicit WaitingRoom(std::size_t limit_bytes) : limit_bytes_(limit_bytes) {}
-  explicit WaitingRoom(const SessionClientOptions& options);
 
   /// Returns a place that is taken until it is destroyed, or null if the room is full.
   [[nodiscard]] std::shared_ptr<void> take_place(std::size_t payload_bytes);

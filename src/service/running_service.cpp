@@ -53,7 +53,7 @@ class RunningService::Thread {
 
 RunningService::RunningService(ServiceOptions options)
     : options_(std::move(options)),
-      room_(std::make_shared<runtime::WaitingRoom>(options_.sessions)),
+      room_(std::make_shared<runtime::WaitingRoom>(options_.sessions.max_waiting_bytes)),
       callbacks_(std::make_unique<Thread>("raft-callbacks")),
       answers_(std::make_unique<Thread>("raft-answers")),
       network_(std::make_unique<Thread>("raft-network")),
@@ -88,9 +88,6 @@ Result<void> RunningService::start(HostLaunchOptions options) {
   if (!options.state_machine)
     return Error(Errc::invalid_argument,
                  "a Service needs HostLaunchOptions::state_machine, which is not set");
-  SessionOptions& session = options_.sessions.session;
-  if (options.placement && session == ServiceOptions().sessions.session)
-    session.max_answer_bytes = std::uint64_t{16} << 20;
   options.tune_group = [this, tune = std::move(options.tune_group)](GroupId group,
                                                                     NodeOptions& node) {
     if (tune) tune(group, node);

@@ -44,8 +44,7 @@ TEST_CASE("More callers and larger answers than a session admits cost few furthe
   CHECK(must(service.status()).applied.value < commands + 100);
 }
 
-TEST_CASE(
-    "Commands wait beyond max_unanswered only if asked, and within one bound for all groups") {
+TEST_CASE("Commands wait beyond max_unanswered within one bound for all groups") {
   constexpr int groups = 2;
   constexpr int commands = 1'100;
   constexpr std::size_t command_bytes = 1'024;
@@ -56,10 +55,10 @@ TEST_CASE(
   }
   SECTION("with a lower max_unanswered") {
     more.sessions.session.max_unanswered = 64;
-    taken = groups * 64;
+    taken = groups * commands;
   }
-  SECTION("with options of the program's own") {
-    more.sessions = {.session = {.max_unanswered = 1'024}};
+  SECTION("without room") {
+    more.sessions.max_waiting_bytes = 0;
     taken = groups * 1'024;
   }
   SECTION("with room for ten commands") {

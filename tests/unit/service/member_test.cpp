@@ -66,7 +66,9 @@ TEST_CASE("Calls that time out have no effect, and free their places") {
     node.max_pending_reads = 1;
   };
   const Service& service =
-      services.start(0, services.member(0), {.sessions = {.session = {.max_unanswered = 1}}});
+      services.start(0,
+                     services.member(0),
+                     {.sessions = {.session = {.max_unanswered = 1}, .max_waiting_bytes = 0}});
   const CallLimits brief{.timeout = milliseconds(10)};
   const auto wait = [&](auto done) {
     service.node()->async_wait_applied(Index{99}, 2 * kPatience, with_limits(brief, done));
