@@ -18,8 +18,7 @@ enum class MemberOperation : std::uint8_t {
   /// Replaces the member's peer URLs, which changes no quorum.
   update = 3,
   /// Adds a witness, or converts a member that has neither published itself nor acknowledged
-  /// entries. The witnesses must stay fewer than a majority of the voters. Versions before 0.3.0
-  /// stop at this operation.
+  /// entries. The witnesses must stay fewer than a majority of the voters.
   make_witness = 4
 };
 

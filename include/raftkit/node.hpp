@@ -477,8 +477,6 @@ class Node {
   ///
   /// Errors:
   /// - invalid_argument: The witnesses would be a majority.
-  /// - peer_unreachable: This is the group's first witness, and a member is not connected.
-  /// - not_supported: This is the group's first witness, and a member runs a release before 0.3.0.
   /// - Those of async_add_learner().
   template <class CompletionToken>
   auto async_add_witness(std::string peer_urls, CompletionToken&& token) {

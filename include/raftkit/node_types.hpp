@@ -254,7 +254,7 @@ struct FollowerProgress {
   ProgressState state = ProgressState::probe;
   /// Whether the leader has a connection to the member.
   bool connected = false;
-  /// The index that the member has last reported as applied; 0 if it runs a release before 0.5.0.
+  /// The index that the member has last reported as applied; 0 before its first report.
   Index applied = {};
   /// Why the member does not work, as it has last reported. The codes are:
   /// - damaged: Its state is not sound.

@@ -294,8 +294,6 @@ class Replica {
   ///
   /// Errors:
   /// - invalid_argument: The witnesses would be a majority.
-  /// - peer_unreachable: This is the group's first witness, and a member is not connected.
-  /// - not_supported: A member runs a release before 0.3.0.
   /// - Those of add_learner().
   template <class Done = detail::Wait>
   [[nodiscard]] auto add_witness(const std::string& peer_urls,

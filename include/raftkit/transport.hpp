@@ -35,8 +35,6 @@ struct Introduction {
   std::vector<std::string> peer_urls = {};
   /// Whether the connection carries groups; see GroupTransport.
   bool is_host = false;
-  /// The node runs a version before 0.3.0, which does not know witnesses.
-  bool predates_witnesses = false;
   /// The caller's Membership::founding_digest if it counts the callee among its founders; else 0.
   std::uint64_t founding_digest = 0;
 
@@ -194,7 +192,7 @@ struct PeerProgram {
   NodeId node;
   /// The peer's TcpTransportOptions::program_version, or 0 if it sends none.
   std::uint32_t version = 0;
-  /// The version of raftkit's peer protocol, which is 1 in raftkit 0.1.0.
+  /// The version of raftkit's peer protocol.
   std::uint32_t protocol_version = 0;
 };
 

@@ -331,8 +331,7 @@ class Driver final : public DriverState,
   Publication publication_;
 
   LeaderHandover handover_{options_, node_, ports_, contacts_.connected(), reports_};
-  MembershipRequests membership_requests_{
-      *this, {proposals_, contacts_, handover_, reports_, *this, ports_}};
+  MembershipRequests membership_requests_{*this, {proposals_, handover_, reports_, *this, ports_}};
   MembershipUpkeep upkeep_{*this,
                            {node_, contacts_, proposals_, membership_requests_, reports_, ports_}};
   ReplicaMoves moves_{*this, membership_requests_, reports_, *this};

@@ -28,15 +28,6 @@ Result<void> Driver::admit(const Introduction& peer) {
                      " were founded with different members or roles, and refuse each other. Give "
                      "all founders the same bootstrap, and replace those that had a wrong one");
   }
-  contacts_.introduced(peer);
-  // As a leader it would send commands to the witness, and take it for a copy of the data. It would
-  // also append a witness's request for its conversion, and stop at that entry.
-  if (peer.predates_witnesses && (is_witness() || membership()->has_witness())) {
-    return Error(
-        Errc::protocol_mismatch,
-        "the cluster has a witness, and member " + to_string(peer.node) +
-            " runs a version that does not know witnesses: upgrade it to raftkit 0.3.0 or later");
-  }
   // A caller that knows more of the members than this node may have joined since, or moved. It may
   // be the leader, and only the leader can bring this node up to date: let it in. One that knows
   // less has left. [thesis §4.1]
@@ -154,8 +145,7 @@ void Driver::answer(const Envelope& request, Message response) {
 }
 
 /// A leader hears from the learner anyway. Any other node asks it, and needs no help from the
-/// leader or the transport. Only 0.2.0 with lease reads drops the question: its promotion has to be
-/// asked of the leader.
+/// leader or the transport.
 void Driver::ask_for_progress(NodeId learner) {
   reports_.ask(learner);
   if (soft_state().role != Role::follower || !soft_state().leader) return;

@@ -28,7 +28,8 @@ bool Founding::is_unchecked(NodeId sender) {
   // A leader that has removed itself is no member, and has yet to name its successor.
   if (replica_.driver().soft_state().leader == sender) return false;
   return base::may_be_rival(*replica_.driver().membership(), sender) && is_founder() &&
-         !context_.links.is_older(replica_.peers().host_of(sender)) && !of(sender).is_accepted;
+         !context_.links.is_single_node(replica_.peers().host_of(sender)) &&
+         !of(sender).is_accepted;
 }
 
 /// Hosts 2 and 3 have lost their disks, and found the group again. Host 1 refuses them, but an
@@ -51,7 +52,8 @@ bool Founding::maybe_postpone_campaign() {
 void Founding::ask_for_welcome(NodeId peer) {
   Introduction& state = of(peer);
   if (context_.now < state.next_attempt) return;
-  const bool is_futile = state.is_rival || context_.links.is_older(replica_.peers().host_of(peer));
+  const bool is_futile =
+      state.is_rival || context_.links.is_single_node(replica_.peers().host_of(peer));
   state.next_attempt = context_.now + (is_futile ? context_.options.election_timeout_ticks : 1);
   replica_.notify(peer, NoticeKind::introduce, replica_.driver().knows_up_to());
 }

@@ -154,7 +154,6 @@ Links::Arrival Links::on_notices(NodeId host, const Notices& notices) {
   link.epoch = notices.epoch;
   link.expected_number = notices.number + 1;
   link.cannot_write = notices.cannot_write;
-  link.version = notices.version;
   tickets_.on_grant(host, notices.granted_ticket);
   // A host that cannot hear the grant must not hold a place.
   set_ticket_of(host, link.connection ? notices.ticket : 0);
@@ -201,7 +200,7 @@ void Links::give_ticket_back(NodeId host) {
 
 /// A host that has just started may be connected but not yet heard, while others hold its places.
 bool Links::admits_snapshot(NodeId host) const {
-  return connection(host) == nullptr || is_older(host) ||
+  return connection(host) == nullptr || is_single_node(host) ||
          (is_heard(host) && tickets_.is_granted_by(host));
 }
 
@@ -271,14 +270,9 @@ bool Links::is_single_node(NodeId host) const {
   return link != nullptr && link->connection && !link->carries_groups;
 }
 
-bool Links::is_older(NodeId host) const {
-  const Link* link = find(host);
-  return is_single_node(host) || (link != nullptr && link->version == 0U);
-}
-
 bool Links::takes_commit_notices(NodeId host) const {
   const Link* link = find(host);
-  return link != nullptr && link->heard_since && link->carries_groups && link->version >= 2U;
+  return link != nullptr && link->heard_since && link->carries_groups;
 }
 
 bool Links::is_heard(NodeId host) const {

@@ -75,10 +75,8 @@ class Links {
   [[nodiscard]] std::vector<NodeId> hosts() const;
   /// Returns the report of the connection to `host`, or null if it is not connected.
   [[nodiscard]] const PeerReport* connection(NodeId host) const;
-  /// The host is connected, but runs a single Node or an older version.
+  /// The host is connected, but runs a single Node.
   [[nodiscard]] bool is_single_node(NodeId host) const;
-  /// The host is known to send no notices, or those of version 0.
-  [[nodiscard]] bool is_older(NodeId host) const;
   [[nodiscard]] bool takes_commit_notices(NodeId host) const;
   /// The host has granted a ticket, or cannot be asked for one.
   [[nodiscard]] bool admits_snapshot(NodeId host) const;
@@ -126,7 +124,6 @@ class Links {
     std::uint64_t expected_number = 0;
     bool wants_beats = false;
     bool cannot_write = false;
-    std::optional<std::uint32_t> version;  // of its last notices
   };
 
   [[nodiscard]] const Link* find(NodeId host) const;

@@ -68,8 +68,7 @@ struct Notice {
 struct Notices {
   /// So many fit into the 256 KiB that a transport carries.
   static constexpr std::size_t kMost = 3'000;
-  /// 0 up to raftkit 0.3.0. From 1 on, a host sends `welcome` and grants snapshot tickets. From 2
-  /// on, it understands `commit`.
+  /// A host of 0.7.0 takes a sender of a lower version for one that lacks some kinds of notices.
   static constexpr std::uint32_t kVersion = 2;
 
   std::uint64_t epoch = 0;
@@ -80,7 +79,7 @@ struct Notices {
   std::uint32_t version = 0;         ///< kVersion of the sender
   std::uint64_t ticket = 0;          ///< the sender wants to send a snapshot; see SnapshotTickets
   std::uint64_t granted_ticket = 0;  ///< the receiver may send one
-  std::uint32_t beat_milliseconds = 0;  ///< the sender's heartbeat interval; 0 up to 0.4.0
+  std::uint32_t beat_milliseconds = 0;  ///< the sender's heartbeat interval
   std::uint64_t origin = 0;             ///< the random ID of the sender's placed cluster, if any
 
   friend bool operator==(const Notices&, const Notices&) = default;

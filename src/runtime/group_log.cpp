@@ -167,8 +167,8 @@ void GroupLog::write_health(const driver::HealthReport& report) {
     case Kind::no_source:
       return say(LogLevel::error,
                  "repair_waits",
-                 "no other member has sent its state; start a sound member of release 0.4.0 or "
-                 "later, or name another source if you have named one. If all copies are damaged, "
+                 "no other member has sent its state; start a sound member, or "
+                 "name another source if you have named one. If all copies are damaged, "
                  "keep them for a salvage, and restore a backup elsewhere");
     case Kind::no_space:
       return say(
@@ -257,7 +257,7 @@ void GroupLog::write_about_peer(const driver::HealthReport& report) {
       LogLevel::warn,
       "peer_not_checked",
       "this member and a peer do not check each other's history, options and health, because the "
-      "peer runs a release before 0.5.0, or because the transport drops Envelope::report");
+      "transport drops Envelope::report");
   if (report.kind == Kind::lineage_missing) {
     log(LogLevel::warn,
         "history_not_checked",

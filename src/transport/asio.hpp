@@ -60,9 +60,6 @@ template <class Socket>
 /// a short queue in the kernel, because what is in there cannot be overtaken any more. Best effort.
 void tune(tcp::socket& socket, std::chrono::milliseconds unanswered);
 
-/// The kernel's estimate for this connection, which ends at the first relay. Empty: it has none.
-[[nodiscard]] std::optional<std::chrono::microseconds> kernel_round_trip(tcp::socket& socket);
-
 /// The next multiple of `period` on the clock: timers that are set to it wake the process together.
 [[nodiscard]] Clock::time_point next_beat(Clock::duration period);
 

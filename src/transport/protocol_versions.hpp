@@ -5,7 +5,7 @@
 
 namespace raftkit::transport {
 
-/// Version 1 is that of raftkit 0.1.0. Both ends use the highest version that they share.
+/// Both ends use the highest version that they share.
 struct VersionRange {
   std::uint32_t min = 1;
   std::uint32_t max = 1;
@@ -13,16 +13,13 @@ struct VersionRange {
   friend bool operator==(const VersionRange&, const VersionRange&) = default;
 };
 
-/// From this version on a node takes requests that are not in the log; before, it takes them for
-/// damage and closes the connection.
-inline constexpr std::uint32_t kExchangeVersion = 2;
-/// From this version on a connection carries groups other than 0, member IDs and notices. An older
-/// peer ignores a frame's group, and would take any message for one of its only group.
+/// From this version on a connection carries groups other than 0, member IDs and notices. A single
+/// Node ignores a frame's group, and would take any message for one of its only group.
 inline constexpr std::uint32_t kGroupVersion = 3;
 
 /// What the transport of a single Node offers.
-inline constexpr VersionRange kSupportedVersions{1, kExchangeVersion};
+inline constexpr VersionRange kSupportedVersions{2, 2};
 /// What a transport with a GroupHandler offers.
-inline constexpr VersionRange kHostVersions{1, kGroupVersion};
+inline constexpr VersionRange kHostVersions{2, kGroupVersion};
 
 }  // namespace raftkit::transport

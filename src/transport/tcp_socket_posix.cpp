@@ -77,14 +77,4 @@ void tune(tcp::socket& socket, [[maybe_unused]] std::chrono::milliseconds unansw
 #endif
 }
 
-std::optional<std::chrono::microseconds> kernel_round_trip([[maybe_unused]] tcp::socket& socket) {
-#if defined(__linux__) && !defined(RAFTKIT_POSIX)
-  tcp_info info{};
-  socklen_t size = sizeof info;
-  if (::getsockopt(socket.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0)
-    return std::chrono::microseconds{info.tcpi_rtt};
-#endif
-  return std::nullopt;
-}
-
 }  // namespace raftkit::transport

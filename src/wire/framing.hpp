@@ -16,8 +16,7 @@
 // All numbers are little-endian. A message is one frame, or several of one kind whose bodies follow
 // each other without gap; frames of the other kind may stand between them, so that a heartbeat does
 // not wait behind a large append. A ping is a header without a message: it shows that the sender
-// lives. Requests beside the log, and their replies, have a kind of their own, which raftkit
-// 0.1.0 takes for damage: only peers that speak version 2 of the protocol are sent it.
+// lives. Requests beside the log, and their replies, have a kind of their own.
 // The notices of hosts have a kind, too. They are control messages, so their frames never stand
 // between those of another one. Notices and groups other than 0 need version 3.
 //
@@ -60,7 +59,7 @@ struct FrameHeader {
 };
 
 /// What a ping carries so that round trips can be measured. Both are microseconds modulo 2^32, and
-/// 0 means absent. Versions up to 0.2.0 send zeros and ignore what they receive.
+/// 0 means absent.
 struct PingTimes {
   std::uint32_t sent = 0;  ///< by the sender's clock
   /// `sent` of the last ping that came the other way, plus the time since it arrived.

@@ -16,14 +16,6 @@ void Contacts::connected(const PeerReport& report, const Membership& membership)
   if (to != member->peer_urls) moved_.emplace(peer, Move{member->peer_urls, to});
 }
 
-void Contacts::introduced(const Introduction& peer) {
-  constexpr std::size_t most_older = 1'024;  // Any caller can introduce itself.
-  std::erase(older_, peer.node);
-  if (!peer.predates_witnesses) return;
-  if (older_.size() == most_older) older_.erase(older_.begin());
-  older_.push_back(peer.node);
-}
-
 std::optional<std::pair<NodeId, std::vector<std::string>>> Contacts::next_move(
     const Membership& membership) {
   // Any change of the member's URLs ends the move: it is the move itself, or an operator's update.

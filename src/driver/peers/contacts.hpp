@@ -31,12 +31,6 @@ class Contacts {
   void disconnected(NodeId peer) { connected_.erase(peer); }
   [[nodiscard]] const std::set<NodeId>& connected() const { return connected_; }
 
-  /// Records which version a peer runs.
-  void introduced(const Introduction& peer);
-  [[nodiscard]] bool predates_witnesses(NodeId peer) const {
-    return std::find(older_.begin(), older_.end(), peer) != older_.end();
-  }
-
   /// Returns a connected member whose new peer URLs the membership should record, and those URLs.
   [[nodiscard]] std::optional<std::pair<NodeId, std::vector<std::string>>> next_move(
       const Membership& membership);
@@ -82,7 +76,6 @@ class Contacts {
   std::set<NodeId> dismissed_by_;
   std::uint64_t doubts_until_ = 0;   // in ticks
   std::uint64_t insists_until_ = 0;  // in ticks
-  std::vector<NodeId> older_;        // peers that predate witnesses, the latest last
 };
 
 }  // namespace raftkit::driver

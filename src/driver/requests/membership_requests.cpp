@@ -50,7 +50,6 @@ void MembershipRequests::propose(const MembershipChange& change, ProposeHandler 
     const auto changed = core::change_membership(members, change);
     valid = changed ? core::check_growth(members, changed->membership) : changed.error();
   }
-  if (valid) valid = check_witness_support(change);
   if (valid) valid = check_copies(change);
   if (!valid) return proposals_.refuse(std::move(handler), valid.error().code());
   // The others may commit this member's removal and disconnect before it sees the entry. A command
@@ -60,21 +59,6 @@ void MembershipRequests::propose(const MembershipChange& change, ProposeHandler 
   });
   proposals_.add(
       {EntryType::membership, encode(change)}, std::move(handler), {.is_barrier = removes_self});
-}
-
-/// Once the group has a witness, Driver::admit() keeps older versions out.
-Result<void> MembershipRequests::check_witness_support(const MembershipChange& change) const {
-  std::set<NodeId> exempt;
-  for (const MemberStep& step : change.steps) {
-    if (step.operation == MemberOperation::make_witness) exempt.insert(step.member.id);
-  }
-  if (exempt.empty() || state_.membership()->has_witness()) return {};
-  for (const NodeId member : state_.membership()->all()) {
-    if (exempt.contains(member) || member == state_.options().raft.id) continue;
-    if (contacts_.predates_witnesses(member)) return Errc::not_supported;
-    if (!state_.is_connected(member)) return Errc::peer_unreachable;
-  }
-  return {};
 }
 
 /// Nodes 2 and 3 are fetching their states from node 1, and an operator removes node 1. (C3)
@@ -108,13 +92,13 @@ Result<void> MembershipRequests::check_copies(const MembershipChange& change) co
 
 /// The sender has checked the URLs, but another change may have come first.
 bool MembershipRequests::are_still_valid(const SmallVector<Proposal, 1>& proposals) const {
-  const auto is_supported = [this](const Proposal& proposal) {
+  const auto keeps_a_copy = [this](const Proposal& proposal) {
     if (proposal.type != EntryType::membership) return true;
     const auto change = decode_membership_change(proposal.payload);
-    return !change || (check_witness_support(*change) && check_copies(*change));
+    return !change || check_copies(*change);
   };
   return !is_overtaken_change(*state_.membership(), proposals) &&
-         std::all_of(proposals.begin(), proposals.end(), is_supported);
+         std::all_of(proposals.begin(), proposals.end(), keeps_a_copy);
 }
 
 void MembershipRequests::request_change(MembershipChange change, ProposeHandler handler) {

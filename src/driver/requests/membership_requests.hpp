@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "driver/driver_state.hpp"
-#include "driver/peers/contacts.hpp"
 #include "driver/ports.hpp"
 #include "driver/proposals.hpp"
 
@@ -21,7 +20,6 @@ class MembershipRequests {
  public:
   struct Needs {
     Proposals& proposals;
-    const Contacts& contacts;
     const LeaderHandover& handover;
     const ReportExchange& reports;
     RequestPort& requests;
@@ -31,7 +29,6 @@ class MembershipRequests {
   MembershipRequests(const DriverState& state, const Needs& needs)
       : state_(state),
         proposals_(needs.proposals),
-        contacts_(needs.contacts),
         handover_(needs.handover),
         reports_(needs.reports),
         requests_(needs.requests),
@@ -79,7 +76,6 @@ class MembershipRequests {
   template <class Next>
   void when_up_to_date(ProposeHandler handler, Next next);
   /// Errors: not_supported · peer_unreachable.
-  [[nodiscard]] Result<void> check_witness_support(const MembershipChange& change) const;
   /// Errors: not_caught_up.
   [[nodiscard]] Result<void> check_copies(const MembershipChange& change) const;
   void hand_over_and_change(MembershipChange change, ProposeHandler handler);
@@ -87,7 +83,6 @@ class MembershipRequests {
 
   const DriverState& state_;
   Proposals& proposals_;  // answers and counts the refusals
-  const Contacts& contacts_;
   const LeaderHandover& handover_;
   const ReportExchange& reports_;
   RequestPort& requests_;

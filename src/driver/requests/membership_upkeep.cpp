@@ -28,9 +28,8 @@ void MembershipUpkeep::ask_for_conversion() {
   if (next_conversion_ > 0) {
     ports_.own().observe(event::MembershipChangeRefused{
         {},
-        "the leader has not accepted this member as a witness yet. All other members must be "
-        "running version 0.3.0 or later, the witnesses must stay fewer than a majority, and this "
-        "member must not have run as a data member"});
+        "the leader has not accepted this member as a witness yet. The witnesses must stay fewer "
+        "than a majority, and this member must not have run as a data member"});
   }
   next_conversion_ = now + 2 * std::uint64_t{options.raft.election_timeout_ticks};
   const MembershipChange change{

@@ -378,7 +378,6 @@ Result<SimTransport::Welcomed> SimTransport::welcome(const transport::Hello& hel
                                   *version,
                                   random_.next(),
                                   0,
-                                  false,
                                   process_number_};
   drop_caller(hello.from);  // nothing sent there may come after what is sent here
   Caller caller{network_.open(hello.from, identity_.node),

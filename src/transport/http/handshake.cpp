@@ -43,7 +43,8 @@ class HeaderReader {
   std::uint64_t id(const char* name) {
     return value(name, parse_number<std::uint64_t>(headers_.find(name), 16));
   }
-  /// 0 if the header is missing.
+  /// These two return 0 if the header is missing.
+  std::uint64_t optional_id(const char* name) { return headers_.find(name).empty() ? 0 : id(name); }
   std::uint32_t optional_number(const char* name) {
     const std::string_view text = headers_.find(name);
     return text.empty() ? 0 : value(name, parse_number<std::uint32_t>(text));
@@ -110,6 +111,14 @@ Error cluster_mismatch(NodeId left, ClusterId lefts, NodeId right, ClusterId rig
               "--initial-witnesses, and the backup or initial data from which each one started"};
 }
 
+/// Releases up to 0.4.0 do not name their process.
+Error too_old(NodeId member) {
+  return {Errc::protocol_mismatch,
+          "member " + to_string(member) +
+              " runs raftkit 0.4.0 or earlier, which is too old for this cluster; stop all "
+              "members, upgrade them, and start them again"};
+}
+
 }  // namespace
 
 Hello make_hello(
@@ -148,7 +157,7 @@ HttpRequest to_request(const Hello& hello, const std::string& host) {
            {kVersion, text_of(hello.versions)},
            {kNonce, to_hex(hello.nonce)},
            {kProgram, std::to_string(hello.program_version)},
-           {kWitnesses, hello.predates_witnesses ? "0" : "1"},
+           {kWitnesses, "1"},
            {kFounders, to_hex(hello.founding_digest)},
            {kProcess, to_hex(hello.process)},
            {kKnowsUpTo, to_hex(hello.knows_up_to.value)},
@@ -176,9 +185,8 @@ Result<Hello> read_hello(const HttpRequest& request) {
   hello.versions = reader.versions(kVersion);
   hello.nonce = reader.id(kNonce);
   hello.program_version = reader.optional_number(kProgram);
-  hello.predates_witnesses = request.headers.find(kWitnesses) != "1";
-  if (!request.headers.find(kFounders).empty()) hello.founding_digest = reader.id(kFounders);
-  if (!request.headers.find(kProcess).empty()) hello.process = reader.id(kProcess);
+  hello.founding_digest = reader.optional_id(kFounders);
+  hello.process = reader.optional_id(kProcess);
   hello.knows_up_to = Index{reader.id(kKnowsUpTo)};
   if (auto read = reader.result(); !read) return std::move(read).error();
   auto peer_urls = read_urls(request, kPeerUrls);
@@ -207,6 +215,7 @@ Result<std::uint32_t> check(const Hello& hello, const LocalIdentity& self, Versi
   }
   if (hello.from == NodeId{})
     return Error(Errc::member_mismatch, "the connecting peer sent no member ID");
+  if (hello.process == 0) return too_old(hello.from);
   const std::uint32_t version = std::min(hello.versions.max, spoken.max);
   if (version < hello.versions.min || version < spoken.min) {
     return Error(Errc::protocol_mismatch,
@@ -227,7 +236,7 @@ HttpResponse to_response(const Welcome& welcome) {
            {kVersion, std::to_string(welcome.version)},
            {kNonce, to_hex(welcome.nonce)},
            {kProgram, std::to_string(welcome.program_version)},
-           {kWitnesses, welcome.predates_witnesses ? "0" : "1"},
+           {kWitnesses, "1"},
            {kProcess, to_hex(welcome.process)},
            {kIdleTimeout, std::to_string(welcome.idle_timeout_milliseconds)}},
           ""};
@@ -268,8 +277,7 @@ Result<Welcome> read_welcome(const HttpResponse& response, const Hello& hello) {
   welcome.nonce = reader.id(kNonce);
   welcome.idle_timeout_milliseconds = reader.optional_number(kIdleTimeout);
   welcome.program_version = reader.optional_number(kProgram);
-  welcome.predates_witnesses = response.headers.find(kWitnesses) != "1";
-  if (!response.headers.find(kProcess).empty()) welcome.process = reader.id(kProcess);
+  welcome.process = reader.optional_id(kProcess);
   if (auto read = reader.result(); !read) return std::move(read).error();
 
   if (welcome.cluster != hello.cluster) {
@@ -280,6 +288,7 @@ Result<Welcome> read_welcome(const HttpResponse& response, const Hello& hello) {
                  "member " + to_string(hello.to) + " was expected at this URL, but member " +
                      to_string(welcome.from) + " answered");
   }
+  if (welcome.process == 0) return too_old(welcome.from);
   if (welcome.version < hello.versions.min || welcome.version > hello.versions.max) {
     return Error(Errc::protocol_mismatch,
                  "member " + to_string(welcome.from) + " chose protocol version " +

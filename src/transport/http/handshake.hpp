@@ -7,10 +7,10 @@
 //   X-Server-From: 8e9e05c52164694d         who calls
 //   X-Raft-To: 91bc3c398fb3c146             who is meant
 //   X-Raftkit-Store: 1f2e                   the caller's data directory
-//   X-Raftkit-Version: 1-2                  the protocol versions of the caller; a host offers 1-3
+//   X-Raftkit-Version: 2-2                  the protocol versions of the caller; a host offers 2-3
 //   X-Raftkit-Nonce: 5eed                   drawn for this connection
 //   X-Raftkit-Program: 4                    the embedder's version, in decimal; may be missing
-//   X-Raftkit-Witnesses: 1                  the caller knows witnesses; missing up to version 0.2.0
+//   X-Raftkit-Witnesses: 1                  version 0.7.0 requires it of the peers of a witness
 //   X-Raftkit-Process: 77a1                 drawn at the start; missing up to version 0.4.0
 //   X-Raftkit-Knows-Up-To: 2a               how far the caller's knowledge of the members goes
 //   X-PeerURLs: http://10.0.0.1:2380        where the caller is reached, separated by commas
@@ -50,24 +50,17 @@ struct Hello {
   Index knows_up_to = {};
   std::vector<std::string> peer_urls = {};
   /// True: `peer_urls` are what the caller's membership records. False: they are what the caller
-  /// was started with, and it may have moved there. Versions up to 0.2.0 always send the latter.
+  /// was started with, and it may have moved there.
   bool are_urls_recorded = false;
   /// Only with recorded URLs: what the caller was started with.
   std::vector<std::string> fallback_urls = {};
   std::uint32_t program_version = 0;
-  bool predates_witnesses = false;
   std::uint64_t founding_digest = 0;  ///< as in Introduction
-  std::uint64_t process = 0;          ///< tells two processes of one member apart; 0: not said
+  std::uint64_t process = 1;          ///< tells two processes of one member apart; 0: not said
 
   /// `version`: the one that check() has chosen.
   [[nodiscard]] Introduction introduction(std::uint32_t version = kSupportedVersions.max) const {
-    return {from,
-            store,
-            knows_up_to,
-            peer_urls,
-            version >= kGroupVersion,
-            predates_witnesses,
-            founding_digest};
+    return {from, store, knows_up_to, peer_urls, version >= kGroupVersion, founding_digest};
   }
 
   friend bool operator==(const Hello&, const Hello&) = default;
@@ -81,13 +74,12 @@ struct Welcome {
   std::uint32_t version = kSupportedVersions.max;
   std::uint64_t nonce = 0;
   std::uint32_t program_version = 0;
-  bool predates_witnesses = false;
-  std::uint64_t process = 0;  ///< as in Hello
+  std::uint64_t process = 1;  ///< as in Hello
   /// It closes a connection that is idle for so long. 0: not said.
   std::uint32_t idle_timeout_milliseconds = 0;
 
   [[nodiscard]] Introduction introduction() const {
-    return {from, store, {}, {}, version >= kGroupVersion, predates_witnesses};
+    return {from, store, {}, {}, version >= kGroupVersion};
   }
 
   friend bool operator==(const Welcome&, const Welcome&) = default;

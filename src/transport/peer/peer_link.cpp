@@ -139,10 +139,9 @@ Result<void> PeerLink::admit_process(std::uint64_t process, TimePoint now) {
   const std::string member = "member " + to_string(address_.node);
   const Error try_again(Errc::overloaded,
                         "checking whether another process still runs as " + member);
-  if (process == 0 || process == process_) return {};
+  if (process == process_) return {};
   if (is_checking_) return try_again;
-  if (!std::holds_alternative<Established>(state_) || process_ == 0 || !is_at_its_address())
-    return {};
+  if (!std::holds_alternative<Established>(state_) || !is_at_its_address()) return {};
   if (std::ranges::count(earlier_callers_, process) > 0) {
     return Error(
         Errc::duplicate_member,

@@ -25,10 +25,7 @@ void PeerMeter::set_outbound(bool is_open) {
 
 void PeerMeter::set_inbound(bool is_open) {
   has_inbound_ = is_open;
-  if (!is_open) {
-    has_times_ = false;  // the next connection may come from another release
-    held_.reset();
-  }
+  if (!is_open) held_.reset();
   update_active();
 }
 
@@ -49,18 +46,13 @@ wire::PingTimes PeerMeter::next_ping(Time now) {
 
 void PeerMeter::on_ping(wire::PingTimes times, Time now) {
   if (times.sent == 0) return;
-  has_times_ = true;
   held_ = {times.sent, now};
   if (times.echo == 0 || !first_ping_) return;
   const std::chrono::microseconds took(
       static_cast<std::int32_t>(ping_microseconds(now.time_since_epoch()) - times.echo));
   // Anything else echoes a ping that this node sent before it restarted.
-  if (took >= -kClockDrift && took <= now - *first_ping_)
-    observe_round_trip(std::max(took, std::chrono::microseconds{0}));
-}
-
-void PeerMeter::observe_round_trip(std::chrono::microseconds time) {
-  if (sink_ != nullptr) sink_->observe_round_trip(std::chrono::duration<double>(time).count());
+  if (sink_ != nullptr && took >= -kClockDrift && took <= now - *first_ping_)
+    sink_->observe_round_trip(std::max(std::chrono::duration<double>(took).count(), 0.0));
 }
 
 }  // namespace raftkit::transport

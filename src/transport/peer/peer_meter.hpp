@@ -37,12 +37,6 @@ class PeerMeter {
   [[nodiscard]] wire::PingTimes next_ping(Time now);
   void on_ping(wire::PingTimes times, Time now);
 
-  /// Returns true if the peer is active but sends no timestamps, because it runs 0.2.0 or older.
-  [[nodiscard]] bool needs_estimate() const {
-    return sink_ != nullptr && is_active_ && !has_times_;
-  }
-  void observe_round_trip(std::chrono::microseconds time);
-
  private:
   struct HeldPing {
     std::uint32_t sent = 0;
@@ -55,7 +49,6 @@ class PeerMeter {
   bool has_outbound_ = false;
   bool has_inbound_ = false;
   bool is_active_ = false;
-  bool has_times_ = false;
   std::optional<HeldPing> held_;  ///< not echoed yet
   std::optional<Time> first_ping_;
 };

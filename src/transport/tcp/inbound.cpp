@@ -202,7 +202,6 @@ Result<Welcome> Inbound::admit(const Hello& hello, const Stream& stream) {
                  *version,
                  context_->random.next(),
                  context_->options.program_version,
-                 false,
                  context_->process,
                  static_cast<std::uint32_t>(context_->options.idle_timeout.count())};
 }

@@ -70,14 +70,6 @@ void OutboundStream::add_ping() {
   writer_.write_ping(batch_, meter == nullptr ? wire::PingTimes{} : meter->next_ping(Clock::now()));
 }
 
-void OutboundStream::measure_round_trip() {
-  is_ping_due_ = true;
-  PeerMeter* const meter = context_->meter(peer_);
-  if (meter == nullptr || !meter->needs_estimate()) return;
-  if (const auto estimate = kernel_round_trip(stream_.lowest_layer()))
-    meter->observe_round_trip(*estimate);
-}
-
 void OutboundStream::begin_write() {
   buffers_.clear();
   next_buffer_ = 0;
@@ -146,7 +138,7 @@ void OutboundStream::tick() {
     if (self->writing_ && idle >= idle_timeout)
       return self->broken(
           Error(Errc::timed_out, "write timeout: the peer has stopped reading data"));
-    self->measure_round_trip();
+    self->is_ping_due_ = true;
     if (idle >= self->longest_silence_ / 8) self->ping();
     self->tick();
   });

@@ -46,7 +46,6 @@ class OutboundStream : public std::enable_shared_from_this<OutboundStream> {
 
  private:
   void add_ping();
-  void measure_round_trip();
   void begin_write();
   [[nodiscard]] std::size_t write_at_once();
   void write();

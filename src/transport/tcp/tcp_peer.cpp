@@ -33,10 +33,6 @@ TcpPeer::TcpPeer(TcpContextPtr context, PeerAddress address, std::function<bool(
 Result<void> TcpPeer::takes_exchanges() const {
   if (stream_ == nullptr || !link().is_established())
     return Error(Errc::peer_unreachable, "not connected");
-  if (program_.protocol_version < kExchangeVersion)
-    return Error(Errc::not_supported,
-                 "the peer does not support requests: it uses protocol version " +
-                     std::to_string(program_.protocol_version));
   return {};
 }
 
@@ -124,7 +120,7 @@ void TcpPeer::on_answer(const Hello& hello, HttpExchange exchange) {
   own_link().established(Clock::now(), welcome->version, welcome->process);
   program_ = program_of(*welcome);
   // It asks us nothing before it has heard from us: a reply would find no way.
-  if (program_.protocol_version >= kExchangeVersion) stream_->ping();
+  stream_->ping();
   has_complained_ = false;
   drive();
 }

@@ -20,7 +20,7 @@ class TcpPeer final : public PeerDriver, public OutboundStream::Owner {
   /// `calls_us` returns whether the peer has a connection to this node.
   TcpPeer(TcpContextPtr context, PeerAddress address, std::function<bool()> calls_us);
 
-  /// Whether requests and replies can be sent now. Errors: peer_unreachable · not_supported.
+  /// Whether requests and replies can be sent now. Errors: peer_unreachable.
   [[nodiscard]] Result<void> takes_exchanges() const;
   /// Errors: the same · overloaded · message_too_large.
   [[nodiscard]] Result<void> send_exchange(wire::Exchange exchange);

@@ -69,17 +69,6 @@ TEST_CASE("A leader with more to do does not sleep at its first tick", "[hub][sl
   CHECK(hubs.sent(NoticeKind::sleep) == 0);
 }
 
-TEST_CASE("A host of 0.4.0 hears of a commit in an append", "[hub]") {
-  Rested hubs;
-  hubs.host(1).hub->on_notices(
-      NodeId{3}, hubs.host(3).store, hub::encode({.notices = {}, .version = 1}));
-
-  hubs.commit("a");
-
-  CHECK(hubs.sent(NoticeKind::commit) == 1);
-  CHECK(hubs.has_applied(3, "a"));
-}
-
 TEST_CASE("A follower catches up if the notice of a commit, or its entry, is lost", "[hub]") {
   Rested hubs;
   bool is_lossy = true;

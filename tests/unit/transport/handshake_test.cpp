@@ -66,10 +66,30 @@ TEST_CASE("A greeting arrives as it was meant", "[transport][handshake]") {
 }
 
 TEST_CASE("A welcome arrives as it was meant", "[transport][handshake]") {
-  const Welcome welcome{ClusterId{0xc1}, NodeId{0xb}, StoreId{0x57}, 1, 42};
+  const Welcome welcome{ClusterId{0xc1}, NodeId{0xb}, StoreId{0x57}, 2, 42};
   const auto read = read_welcome(carried(to_response(welcome)), good_hello());
   REQUIRE(read);
   CHECK(*read == welcome);
+}
+
+TEST_CASE("A peer that answers without naming its process is too old", "[transport][handshake]") {
+  const std::string text =
+      "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: raftkit/1\r\n"
+      "X-Etcd-Cluster-ID: c1\r\nX-Server-From: b\r\nX-Raftkit-Store: 1\r\n"
+      "X-Raftkit-Version: 2\r\nX-Raftkit-Nonce: 5\r\n\r\n";
+  HttpResponseReader reader;
+  const auto response = reader.feed(std::as_bytes(std::span(text))).value();
+
+  const auto read = read_welcome(response.value(), good_hello());
+
+  REQUIRE_FALSE(read);
+  CHECK(read.error() == Errc::protocol_mismatch);
+  CHECK_THAT(read.error().message(), Catch::Contains("member b runs raftkit 0.4.0 or earlier"));
+}
+
+TEST_CASE("Both ends tell a member of 0.7.0 that they know witnesses", "[transport][handshake]") {
+  CHECK(to_request(good_hello(), "b:2380").headers.find("X-Raftkit-Witnesses") == "1");
+  CHECK(to_response(Welcome{}).headers.find("X-Raftkit-Witnesses") == "1");
 }
 
 TEST_CASE("A caller that fits is welcome", "[transport][handshake]") {
@@ -101,10 +121,16 @@ TEST_CASE("A caller that does not fit is refused with both values, and learns wh
     hello.from = NodeId{};
     expected = Errc::member_mismatch;
   }
+  SECTION("a release that does not name its process") {
+    hello.process = 0;
+    hello.versions = {1, GENERATE(1U, 2U)};
+    expected = Errc::protocol_mismatch;
+    words = {"member a runs raftkit 0.4.0 or earlier", "stop all members"};
+  }
   SECTION("only newer versions") {
     hello.versions = {3, 4};
     expected = Errc::protocol_mismatch;
-    words = {"3-4", "1-2"};
+    words = {"3-4", "2-2"};
   }
   const auto refused = check(hello, kSelf);
   REQUIRE_FALSE(refused);
@@ -174,7 +200,7 @@ TEST_CASE("An upgrade to something else is refused", "[transport][handshake]") {
 }
 
 TEST_CASE("An answer that does not fit is not believed", "[transport][handshake]") {
-  Welcome welcome{ClusterId{0xc1}, NodeId{0xb}, StoreId{0x57}, 1, 42};
+  Welcome welcome{ClusterId{0xc1}, NodeId{0xb}, StoreId{0x57}, 2, 42};
   Errc expected = Errc::cluster_mismatch;
   SECTION("another cluster") {
     welcome.cluster = ClusterId{0xc2};

@@ -496,7 +496,7 @@ TEST_CASE("A second process is refused only if the first one still answers", "[t
     return admitted ? error_code() : admitted.error().code();
   };
   answer_as(first);
-  CHECK((!admit(first) && !admit(0)));
+  CHECK_FALSE(admit(first));
 
   CHECK(admit(second) == Errc::overloaded);
   CHECK(admit(second) == Errc::overloaded);

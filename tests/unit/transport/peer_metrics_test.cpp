@@ -143,19 +143,6 @@ TEST_CASE("The echo of a ping from before a restart is no round trip", "[transpo
   CHECK(recorder.measured().round_trips.empty());
 }
 
-TEST_CASE("The round trip is estimated only for an active peer whose pings have no times",
-          "[transport][metrics]") {
-  Recorder recorder;
-  PeerMeter meter(recorder.open_peer({}, {}));
-  meter.set_outbound(true);
-  CHECK_FALSE(meter.needs_estimate());
-  meter.set_inbound(true);
-  meter.on_ping({}, {});
-  CHECK(meter.needs_estimate());
-  meter.on_ping({1, 0}, {});
-  CHECK_FALSE(meter.needs_estimate());
-}
-
 TEST_CASE("Messages, snapshots and round trips are measured at both ends", "[transport][metrics]") {
   Pair pair;
   Recorder& sender = pair.network.at(1);

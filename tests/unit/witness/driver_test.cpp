@@ -33,11 +33,6 @@ struct Group : DriverGroup {
     tick_all(3);
     return answer->count == 1 ? answer->code : make_error_code(Errc::timed_out);
   }
-  /// Introduces `peer` to node `id` as a member of 0.2.0, or of this version.
-  error_code introduce(std::uint64_t id, std::uint64_t peer, bool is_older) {
-    return code_of(node(id).admit(
-        {.node = NodeId{peer}, .store = StoreId{100 + peer}, .predates_witnesses = is_older}));
-  }
   void disconnect(std::uint64_t id) {
     hold(id, Port::network);
     node(1).on_peer({NodeId{id}, PeerState::disconnected});
@@ -101,10 +96,9 @@ TEST_CASE("A witness that was added as a learner has itself converted", "[witnes
   CHECK(group.events<event::MembershipChangeRefused>(3).empty());
 }
 
-TEST_CASE("A witness warns while its conversion is refused, and keeps asking",
+TEST_CASE("A witness warns and keeps asking while the witnesses would be a majority",
           "[witness][driver]") {
-  Group group({2, 0}, 3);
-  group.introduce(1, 2, true);
+  Group group({1, 1}, 3);
   REQUIRE_FALSE(group.outcome(group.change(1, MemberOperation::make_learner, 3)));
 
   group.tick_all(4 * kTimeout);
@@ -112,19 +106,9 @@ TEST_CASE("A witness warns while its conversion is refused, and keeps asking",
   CHECK(group.node(1).membership()->is_learner(NodeId{3}));
   CHECK(group.node(1).membership()->find(NodeId{3})->store == StoreId{0});
 
-  group.introduce(1, 2, false);
+  REQUIRE_FALSE(group.outcome(group.change(1, MemberOperation::remove, 2)));
   group.tick_all(2 * kTimeout);
   CHECK(group.is_witness(3));
-}
-
-TEST_CASE("A learner is not converted if the witnesses would be a majority", "[witness][driver]") {
-  Group group({1, 1}, 3);
-
-  REQUIRE_FALSE(group.outcome(group.change(1, MemberOperation::make_learner, 3)));
-  group.tick_all(3 * kTimeout);
-
-  CHECK(group.node(1).membership()->is_learner(NodeId{3}));
-  CHECK_FALSE(group.events<event::MembershipChangeRefused>(3).empty());
 }
 
 TEST_CASE("A data member that was added as a witness fails without binding its data directory",
@@ -144,61 +128,11 @@ TEST_CASE("A data member that was added as a witness fails without binding its d
   CHECK(group.node(1).membership()->find(NodeId{3})->store == StoreId{0});
 }
 
-// --- older versions
-
-TEST_CASE("The first witness is refused while a member is older or not connected",
-          "[witness][driver]") {
-  Group group({3, 0}, 4);
-
-  group.introduce(1, 3, true);
-  CHECK(group.outcome(group.change(1, MemberOperation::make_witness, 4)) == Errc::not_supported);
-
-  group.introduce(1, 3, false);
-  group.disconnect(3);
-  CHECK(group.outcome(group.change(1, MemberOperation::make_witness, 4)) == Errc::peer_unreachable);
-
-  group.resume(3, Port::network);
-  group.node(1).on_peer({NodeId{3}, PeerState::connected});
-  group.node(1).on_peer({NodeId{4}, PeerState::disconnected});
-  CHECK_FALSE(group.outcome(group.change(1, MemberOperation::make_witness, 4)));
-}
-
-TEST_CASE("The leader checks the versions for a change that a follower forwards",
-          "[witness][driver]") {
-  Group group({3, 0}, 4);
-  group.introduce(1, 3, true);
-
-  CHECK(group.outcome(group.change(2, MemberOperation::make_witness, 4)) == Errc::proposal_dropped);
-  CHECK_FALSE(group.is_witness(4));
-
-  group.introduce(1, 3, false);
-  CHECK_FALSE(group.outcome(group.change(2, MemberOperation::make_witness, 4)));
-}
-
-TEST_CASE("A further witness can be added while a member is down", "[witness][driver]") {
-  Group group({3, 1}, 5);
+TEST_CASE("A witness can be added while a member is down", "[witness][driver]") {
+  Group group({3, GENERATE(0U, 1U)}, 5);
   group.disconnect(3);
 
   CHECK_FALSE(group.outcome(group.change(1, MemberOperation::make_witness, 5)));
-}
-
-TEST_CASE("Only a group with a witness refuses members of older versions", "[witness][driver]") {
-  Group group({2, 1});
-
-  CHECK(group.introduce(1, 2, true) == Errc::protocol_mismatch);
-  CHECK(group.introduce(3, 2, true) == Errc::protocol_mismatch);
-  CHECK_FALSE(group.introduce(1, 2, false));
-
-  REQUIRE_FALSE(group.outcome(group.change(1, MemberOperation::remove, 3)));
-  CHECK_FALSE(group.introduce(1, 2, true));
-}
-
-TEST_CASE("A witness that awaits its conversion refuses a leader of an older version",
-          "[witness][driver]") {
-  Group group({2, 0}, 3);
-
-  CHECK(group.introduce(3, 1, true) == Errc::protocol_mismatch);
-  CHECK_FALSE(group.introduce(3, 1, false));
 }
 
 // --- handing over
