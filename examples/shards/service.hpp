@@ -23,7 +23,6 @@ class Server {
     };
     if (is("status", 0)) return reply(status());
     if (is("leaders", 0)) return reply(leaders());
-    if (is("join", 1)) return join(request[1], reply);
     const auto group_zero = host_.find(kPlacementGroup);
     if (group_zero == nullptr || placement_.groups() == 0)
       return reply("retry this host does not know the placement yet");
@@ -138,17 +137,6 @@ class Server {
         std::ssize(placement_.of(GroupId{1}).wanted))
       return reply("error its replicas have nowhere to go; add a host first");
     propose(node, raftkit::Bytes::copy_of("put leaving/" + to_string(host) + " yes"), reply);
-  }
-
-  void join(const std::string& text, const Reply& reply) {
-    const auto member = raftkit::parse_node_id(text);
-    if (!member || *member == self_)
-      return reply("error " + text + " is no member ID; send the one that add returned");
-    host_.async_start_replica(kPlacementGroup,
-                              {.added = raftkit::Member{*member}},
-                              [reply](const raftkit::Result<void>& started) {
-                                reply(started ? "ok" : "error " + started.error().message());
-                              });
   }
 
   void move(raftkit::Node& node, const Words& request, const Reply& reply) {

@@ -122,9 +122,6 @@ struct ReplicaOptions {
   /// Makes the stored replica the only member of its group; see GroupOptions::force_new_group. The
   /// host first stops a running replica.
   bool force_new_group = false;
-  /// The `id` and `is_witness` of a member that was added. It is needed only under a leader of
-  /// raftkit 0.3.0, which tells no host of its new member.
-  std::optional<Member> added = {};
   /// The Membership::level at which a new group begins; see GroupOptions::level.
   std::uint32_t level = 0;
 };

@@ -101,7 +101,7 @@ std::optional<Result<void>> ReplicaOwner::settle(GroupId group, const Order& ord
   const ReplicaOptions& start = *order.start;
   const bool is_new_history = start.seed || start.generation != 0;
   const std::string name = "group " + std::to_string(group.value);
-  if (stored && (is_new_history || (start.added && start.added->id != stored)))
+  if (stored && (is_new_history || (order.invited && order.invited->id != stored)))
     return Error(
         Errc::already_exists,
         "this host stores member " + to_string(*stored) + " of " + name + ": erase it first");
@@ -109,12 +109,12 @@ std::optional<Result<void>> ReplicaOwner::settle(GroupId group, const Order& ord
   const bool is_used_up = is_new_history
                               ? catalog.is_erased({group, hub::departure_of(start.generation)})
                               : catalog.has_erased(group);
-  if (!stored && !start.added && is_used_up)
+  if (!stored && !order.invited && is_used_up)
     return Error(Errc::removed,
                  name +
                      " was erased on this host. Move a replica here, or found the group again with "
                      "a new generation");
-  if (!stored && !start.added &&
+  if (!stored && !order.invited &&
       std::ranges::count(start.founders, manager_.options().self.id, &Member::id) == 0)
     return Error(Errc::not_found,
                  name + " is not stored on this host, which is not among its founders");
@@ -155,8 +155,9 @@ void ReplicaOwner::in_background(std::function<void()> work, std::function<void(
 
 void ReplicaOwner::begin_start(GroupId group, Slot& slot) {
   slot.replica = std::make_shared<Replica>();
+  const Order& order = slot.orders.front();
   const auto start = std::make_shared<Preparation>(
-      Preparation{*slot.orders.front().start, engine_.hub().catalog().member_of(group)});
+      Preparation{*order.start, order.invited, engine_.hub().catalog().member_of(group)});
   in_background(
       [this, group, start, &replica = *slot.replica] {
         start->outcome = base::no_throw(Errc::state_machine_failed,
@@ -176,10 +177,10 @@ Result<void> ReplicaOwner::prepare(GroupId group, Preparation& start, Replica& r
   NodeOptions& node = start.options.node;
   node.promote_learners = false;
   std::optional<bool> is_witness;
-  if (given.added) {
+  if (start.invited) {
     node.join = true;
-    node.self.id = given.added->id;
-    is_witness = given.added->is_witness;
+    node.self.id = start.invited->id;
+    is_witness = start.invited->is_witness;
   }
   if (start.stored) {
     const auto described = driver::describe_stored(engine_.log(), group, *start.stored);
@@ -189,7 +190,7 @@ Result<void> ReplicaOwner::prepare(GroupId group, Preparation& start, Replica& r
     if (!is_witness)
       return Error(Errc::not_caught_up,
                    "the replica has no data yet, and starts when its leader calls it");
-  } else if (!given.added) {
+  } else if (!start.invited) {
     node.bootstrap = founding_membership(given.founders);
 
     is_witness = node.bootstrap->is_witness(node.self.id);
@@ -232,8 +233,8 @@ void ReplicaOwner::end_start(GroupId group, Result<std::shared_ptr<Group>> start
       manager_.failed_.erase(group);
     } else if (error != Errc::stopped) {
       manager_.note_failure(group, error);
-      if (const auto& added = slot.orders.front().start->added)
-        not_created_.insert_or_assign(group, std::pair(added->id, driver::code_of(error)));
+      if (const auto& invited = slot.orders.front().invited)
+        not_created_.insert_or_assign(group, std::pair(invited->id, driver::code_of(error)));
       engine_.log_sink().log(LogLevel::error,
                              "replica_not_started",
                              error.message(),
@@ -439,7 +440,7 @@ void ReplicaOwner::on_placement(NodeId host, const hub::Notice& notice) {
   const bool has_run = slot != slots_.end() && slot->second.has_run;
   if (stored ? has_run || manager_.has_failed(group) : !notice.is_newcomer) return;
   const Member member{.id = notice.to, .is_witness = notice.is_witness};
-  add(group, {.start = ReplicaOptions{.added = member}, .only_if_stored = stored});
+  add(group, {.start = ReplicaOptions{}, .only_if_stored = stored, .invited = member});
 }
 
 void ReplicaOwner::tick() {

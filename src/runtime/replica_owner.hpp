@@ -29,8 +29,9 @@ class ReplicaOwner {
     std::optional<ReplicaOptions> start = {};  ///< empty: erase
     detail::Completion<Result<void>> done = {};
     std::optional<NodeId> only_if_stored =
-        {};                     ///< the order is void unless this member is the stored one
-    bool only_if_idle = false;  ///< or if the group has another order
+        {};                              ///< the order is void unless this member is the stored one
+    bool only_if_idle = false;           ///< or if the group has another order
+    std::optional<Member> invited = {};  ///< the member that a leader has added on this host
   };
 
   ReplicaOwner(GroupManager& manager, Engine& engine, const HostParts& parts)
@@ -89,6 +90,7 @@ class ReplicaOwner {
   /// What a worker finds out and makes for a start.
   struct Preparation {
     ReplicaOptions given;
+    std::optional<Member> invited;
     std::optional<NodeId> stored;
     std::optional<driver::StoredMember> described = {};
     GroupOptions options = {};

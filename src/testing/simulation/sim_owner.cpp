@@ -41,7 +41,6 @@ void SimOwner::look_after(const SimGroup& group) {
                    host_.founder_of(group).seed(),
                    0,
                    false,
-                   {},
                    world_.settings.founding_level});
     return;
   }

@@ -366,7 +366,9 @@ TEST_CASE_METHOD(Owner, "The removal of a replica does not erase its successor",
   lead(kFounder);  // The stop must wait until this term is written.
   hosts.await([&] { return hosts.disk(2).writes.waiting() == 1; });
   const Reply<> erased = order_erasure();
-  const Reply<> started = order_start({.added = Member{kNewcomer}});
+  ReplicaOptions again = among({1, 2, 3});
+  again.generation = 1;
+  const Reply<> started = order_start(again);
 
   refuse();
   hosts.disk(2).writes.open();
@@ -398,8 +400,7 @@ TEST_CASE_METHOD(Owner,
 
   CHECK(start({.seed = seed}) == Errc::already_exists);
   CHECK(start({.generation = 1}) == Errc::already_exists);
-  CHECK(start({.added = Member{kNewcomer}}) == Errc::already_exists);
-  CHECK_FALSE(start({.added = Member{kFounder}}));
+  invite(kNewcomer);
   CHECK_FALSE(start(among({1, 2, 3})));
   CHECK((runs(kFounder) && factory_calls == 1));
 }
@@ -412,16 +413,17 @@ TEST_CASE_METHOD(Owner,
   ReplicaOptions again = among({1, 2, 3});
 
   CHECK(start(again) == Errc::removed);
+  invite(kNewcomer);
   CHECK(factory_calls == 1);
-  CHECK(start({.added = Member{kNewcomer}}) == Errc::removed);
 
   SECTION("a new generation") {
     again.generation = 1;
+    REQUIRE_FALSE(start(again));
   }
   SECTION("a new member") {
-    again = {.added = Member{NodeId{51}}};
+    invite(NodeId{51});
+    REQUIRE(runs(NodeId{51}));
   }
-  REQUIRE_FALSE(start(again));
   CHECK(node()->status().id != kFounder);
   CHECK_FALSE(start());
 }
@@ -429,20 +431,21 @@ TEST_CASE_METHOD(Owner,
 TEST_CASE_METHOD(Owner,
                  "Only a start under an erased ID is followed by the removal of files",
                  "[host][owned]") {
-  invite(kNewcomer);
-  REQUIRE((runs(kNewcomer) && !hosts.await(order_erasure())));
+  ReplicaOptions founder = among({1, 2, 3});
+  founder.generation = 1;
+  REQUIRE((!start(founder) && !hosts.await(order_erasure())));
   GroupStores& stores = *hosts.disk(2).stores;
   const SnapshotMeta left{{Term{1}, Index{5}}, founding_membership({Hosts::member(1)})};
   REQUIRE(stores.open(kGroup).value()->create(left).value()->commit());
   const auto has_files = [&] { return !stores.open(kGroup).value()->list().value().empty(); };
 
   is_factory_broken = true;
-  CHECK(start({.added = Member{NodeId{51}}}) == Errc::io_error);
+  CHECK(start({.founders = founder.founders, .generation = 2}) == Errc::io_error);
   CHECK(start() == Errc::removed);  // It comes after all orders that the failure has added.
   CHECK(has_files());
 
   is_factory_broken = false;
-  CHECK(start({.added = Member{kNewcomer}}) == Errc::removed);
+  CHECK(start(founder) == Errc::removed);
   CHECK(start() == Errc::removed);
   CHECK_FALSE(has_files());
 }
