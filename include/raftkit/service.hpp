@@ -804,8 +804,7 @@ class Service : public Replica {
   ///
   /// Errors:
   /// - not_found: The cluster has never had one of the groups. None is removed.
-  /// - not_supported: The Service has no PlacementOptions, or a host runs a release before 0.7.0.
-  ///   None is removed.
+  /// - not_supported: The Service has no PlacementOptions.
   /// - Those of propose(), for the list of hosts. The groups may be removed, and the call can be
   ///   repeated.
   [[nodiscard]] Result<void> remove_groups(const std::vector<GroupId>& groups,

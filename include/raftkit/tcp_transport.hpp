@@ -135,9 +135,9 @@ struct RemoteCluster {
   /// published itself has a name, its client URLs as an attribute, and, if it runs raftkit, a
   /// store.
   Membership membership;
-  /// The ID of the Host that has answered. It is 0 for a single member, and before raftkit 0.6.0.
+  /// The ID of the Host that has answered. It is 0 for a single member.
   NodeId host = {};
-  /// The peer URLs of that host. They are empty before raftkit 0.7.0.
+  /// The peer URLs of that host.
   std::vector<std::string> host_urls = {};
 
   /// Compares the clusters, whichever hosts have answered.

@@ -204,10 +204,10 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     if (!is_new_ || !setup_.contacts.empty() || !setup_.founding_hosts.empty())
       return assembly::remember_contacts(disk_, options_.member, is_new_, setup_.contacts);
     return Error(Errc::peer_unreachable,
-                 options_.transport ? "a host with a transport of its own needs running hosts in "
-                                      "PlacementOptions::founders to join"
-                                    : "no host of raftkit 0.6.0 or later answers at "
-                                      "--initial-join: check the URL, and start again");
+                 options_.transport
+                     ? "a host with a transport of its own needs running hosts in "
+                       "PlacementOptions::founders to join"
+                     : "no host answers at --initial-join: check the URL, and start again");
   }
 
   /// A host keeps looking whenever it is out of touch, because all addresses may have changed.

@@ -33,8 +33,6 @@ void take_report(ClusterView& view, NodeId id, Result<HostReport>& report) {
   host.log_bytes = report->log_bytes;
   host.events = std::move(report->events);
   host.details = std::move(report->details);
-  if (host.details.findings.empty() && !report->problem.empty())
-    host.details.findings.push_back({Code::other, report->problem});
   for (const auto& [other, link] : host.details.links) {
     if (link.error.empty() && id != view.self) view.hosts[other].is_reached = true;
     if (!link.error.empty()) view.hosts[other].broken_links[id] = link;

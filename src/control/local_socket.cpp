@@ -75,8 +75,8 @@ Result<int> connect_locally(const std::string& data_directory) {
     const std::string cause = std::generic_category().message(errno);
     return give_up(descriptor,
                    "no member answers for " + data_directory + " (" + cause +
-                       "). It is stopped or starting, runs in another network namespace, is older "
-                       "than raftkit 0.6.0, or has turned the tool off");
+                       "). It is stopped or starting, runs in another network namespace, or "
+                       "has turned the tool off");
   }
   const OtherSide server = other_side(descriptor);
   if (server.user == address->owner || server.user == ::geteuid() || server.user == 0)

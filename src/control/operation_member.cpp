@@ -38,10 +38,7 @@ Operation::Outcome Operation::hold_level() {
   const auto level = static_cast<std::uint32_t>(*given);
   if (auto in_time = check_level(level); !in_time) return std::move(in_time).error();
   const bool is_for_all = target_.host != nullptr && !request_.group;
-  if (is_for_all && view_.placement) {
-    auto held = hold_in_cluster(level);
-    if (held || held.error() != Errc::not_supported) return held;
-  }
+  if (is_for_all && view_.placement) return hold_in_cluster(level);
   if (auto found = is_for_all ? Result<void>() : find_replica(); !found)
     return std::move(found).error();
   is_for_all ? target_.host->hold_level(level) : node_->hold_level(level);
@@ -52,7 +49,6 @@ Operation::Outcome Operation::hold_level() {
                       : ""));
 }
 
-/// The list cannot keep the hold while a host runs raftkit 0.6.0.
 Operation::Outcome Operation::hold_in_cluster(std::uint32_t level) {
   if (auto listed = change_list({.barred_level = std::uint64_t{level} + 1}); !listed)
     return std::move(listed).error();

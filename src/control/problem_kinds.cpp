@@ -21,7 +21,7 @@ constexpr auto kKinds = std::to_array<Kind>({
     {"host_refused", critical, "", "The host serves no call while this problem lasts."},
     {"certificate_expired", critical, "", "Replace the file. The member reads it again without a restart."},
     {"host_unreachable", degraded, "", "Start it, or fix the connection to it."},
-    {"host_silent", degraded, "it is connected, but does not answer", "Check whether it hangs, or runs a release before 0.6.0."},
+    {"host_silent", degraded, "it is connected, but does not answer", "Check whether it hangs."},
     {"link_down", degraded, "", "Check the network and the certificates between these two."},
     {"not_a_member", degraded, "it was removed or has not joined yet", "Ask another member about the cluster."},
     {"too_few_replicas", degraded, "", "The placement adds the missing replicas when a host can take them."},

@@ -160,7 +160,6 @@ class Diagnosis {
   void examine_replica(GroupId id, const GroupView& group, NodeId host) {
     const ReplicaReport& own = group.replicas.at(host);
     Problem problem{own.code, host, {id}, own.problem, {}, own.unchanged_seconds};
-    if (own.code == Code::none && !own.problem.empty()) problem.code = Code::other;
     const bool is_member = std::ranges::count(group.newest.members, own.id, &MemberReport::id) > 0;
     if (group.is_rival(host)) {
       problem = {Code::two_histories, host, {id}, {}, {}, own.unchanged_seconds};

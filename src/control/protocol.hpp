@@ -27,7 +27,7 @@ struct Request {
   bool is_confirmed = false;
   std::string origin = {};   ///< The member that takes the request from the tool sets it.
   std::string shown = {};    ///< the question that was confirmed; empty after --yes
-  bool opens_files = false;  ///< The tool answers FileCalls. That of raftkit 0.6.0 does not.
+  bool opens_files = false;  ///< The tool answers FileCalls.
   bool may_be_stale = false;
   bool discards_data = false;
 

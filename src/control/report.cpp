@@ -137,7 +137,6 @@ HostReport report_of(runtime::Engine& engine,
          "Stop the hosts of the wrong cluster, and start them with empty data directories."});
   }
   if (host != nullptr) add_host(report, *host);
-  if (!findings.empty()) report.problem = findings.front().text;
   return report;
 }
 

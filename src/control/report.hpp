@@ -38,9 +38,9 @@ struct ReplicaReport {
   Index commit = {};
   Index applied = {};
   std::uint32_t level = 0;
-  std::vector<MemberReport> members = {};  ///< empty if the replica does not run
-  bool is_left_behind = false;             ///< by a recovery
-  Code code = Code::none;  ///< of `problem`; not from raftkit 0.6.0, like what follows
+  std::vector<MemberReport> members = {};               ///< empty if the replica does not run
+  bool is_left_behind = false;                          ///< by a recovery
+  Code code = Code::none;                               ///< of `problem`
   std::optional<std::uint64_t> unchanged_seconds = {};  ///< of its fault, leader and voters
   std::optional<std::uint64_t> behind_seconds = {};     ///< since it has heard of what it lacks
 
@@ -85,7 +85,7 @@ struct LinkReport {
   static auto fields(auto& self) { return std::tie(self.error, self.seconds, self.is_refused); }
 };
 
-/// What raftkit 0.6.0 does not report.
+/// The state of a host, apart from its replicas.
 struct HostDetails {
   std::string version;
   std::vector<Finding> findings = {};
@@ -110,15 +110,15 @@ struct HostReport {
   std::map<NodeId, Member> hosts;  ///< the names and URLs of this host, and of those of its groups
   std::map<GroupId, ReplicaReport> replicas;
   std::vector<LoggedEvent> events;
-  std::string problem;  ///< the first finding, for raftkit 0.6.0
+  std::optional<std::string> unused = {};  ///< It keeps the numbers of the later fields.
   bool has_failed = false;
   std::uint64_t log_bytes = 0;
   HostDetails details = {};
   std::optional<StartWait> start = {};  ///< It is not sent to other hosts.
 
   static auto fields(auto& self) {
-    auto& [hosts, replicas, events, problem, has_failed, log_bytes, details, start] = self;
-    return std::tie(hosts, replicas, events, problem, has_failed, log_bytes, details);
+    auto& [hosts, replicas, events, unused, has_failed, log_bytes, details, start] = self;
+    return std::tie(hosts, replicas, events, unused, has_failed, log_bytes, details);
   }
 };
 

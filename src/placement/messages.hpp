@@ -48,7 +48,7 @@ struct LedGroup {
   Index members_since;
   bool is_joint = false;
   std::vector<SeenMember> members = {};
-  std::optional<History> history = {};  ///< not from raftkit 0.6.0
+  std::optional<History> history = {};
 
   static auto fields(auto& self) {
     return std::tie(self.term, self.members_since, self.is_joint, self.members, self.history);
@@ -79,7 +79,7 @@ struct HostReport {
   std::map<NodeId, Member> unlisted = {};  ///< hosts of the groups that it leads
   std::size_t replicas = 0;                ///< its PlacementOptions::replicas; 0 from raftkit 0.6.0
   std::uint64_t origin = 0;                ///< that it has taken from a list
-  std::optional<DiskUse> disk = {};        ///< not from raftkit 0.6.0
+  std::optional<DiskUse> disk = {};
 
   static auto fields(auto& self) {
     return std::tie(self.self,
@@ -103,12 +103,10 @@ struct Overview {
   std::vector<Order> moves = {};
   std::vector<std::string> waiting = {};
   std::vector<NodeId> with_other_groups =
-      {};                        ///< hosts with replicas of groups that are not listed
-  bool has_older_hosts = false;  ///< of raftkit 0.6.0
+      {};  ///< hosts with replicas of groups that are not listed
 
-  static auto fields(auto& self) {
-    return std::tie(
-        self.leaders, self.moves, self.waiting, self.with_other_groups, self.has_older_hosts);
+  static auto fields(auto& self) {  // Release 0.7.0 reads a fifth field.
+    return std::tie(self.leaders, self.moves, self.waiting, self.with_other_groups);
   }
 };
 
@@ -118,7 +116,7 @@ struct Poll {
   Bytes list;     ///< empty if the receiver has it
   std::vector<Order> orders;
   Overview overview;
-  std::optional<EntryId> list_version = {};  ///< not from raftkit 0.6.0
+  EntryId list_version = {};
 
   static auto fields(auto& self) {
     return std::tie(self.store, self.list, self.orders, self.overview, self.list_version);

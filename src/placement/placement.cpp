@@ -196,14 +196,12 @@ Result<Bytes> Placement::on_poll(const Bytes& request) {
   const auto poll = base::decode_record<Poll>(request);
   if (!poll) return poll.error();
   // The report tells a coordinator that a recovery has left behind about the newer list.
-  if (poll->list_version &&
-      driver::era_of(poll->list_version->term) < driver::era_of(site_.list().version.term))
+  if (driver::era_of(poll->list_version.term) < driver::era_of(site_.list().version.term))
     return base::encode_record(agent_.make_report());
   polled_at_ = site_.now();
   site_.adopt(poll->list);
-  if (poll->list_version && site_.list().version >= *poll->list_version) site_.on_polled();
+  if (site_.list().version >= poll->list_version) site_.on_polled();
   site_.judge(poll->store);  // The list of a twin may have a higher version.
-  has_older_hosts_ = !poll->list_version || poll->overview.has_older_hosts;
   for (const Order& order : poll->orders) {
     if (!site_.is_impostor()) agent_.carry_out(order);
   }
@@ -283,12 +281,6 @@ void Placement::watch(
 }
 
 void Placement::change(const ListChange& change, detail::Completion<Result<void>> done) {
-  if (!change.removed.empty() && has_older_hosts_) {
-    return done(Error(Errc::not_supported,
-                      "groups can be removed only when all hosts run raftkit 0.7.0 or later"));
-  }
-  if (change.barred_level.value_or(0) > 0 && has_older_hosts_)
-    return done(Error(Errc::not_supported, "a host of raftkit 0.6.0 would drop the held level"));
   const SessionClientOptions options;
   auto fetch_list = [this, options, change, done = std::move(done)](error_code failed,
                                                                     const ProposeResult&) mutable {

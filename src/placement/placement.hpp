@@ -99,7 +99,6 @@ class Placement final : public runtime::HostLayer {
   bool is_enlisting_ = false;
   std::uint64_t founded_at_ = 0;  // the tick of the last attempt to found the list
   Site::Standing logged_standing_ = Site::Standing::member;
-  std::atomic<bool> has_older_hosts_ = false;  // as of the last poll; any thread reads it
 
   mutable std::mutex mutex_;  // guards what follows: written by the strand, read by any thread
   HostListPtr shown_list_ = site_.shared_list();

@@ -152,7 +152,6 @@ bool Planner::is_among_founders(NodeId host) const {
 void Planner::review_report(NodeId id, const ListedHost& listed, const HostReport& report) {
   const ListedHost& given = report.self;
   plan_.overview.leaders[id] = 0;
-  if (report.replicas == 0) plan_.overview.has_older_hosts = true;
   // A host with groups that the cluster does not place must not count as empty. An operator would
   // otherwise stop a retired host that those groups still need.
   if (!std::ranges::all_of(report.stored,

@@ -9,7 +9,7 @@
 
 namespace raftkit::placement {
 
-/// A host that does not report its disk, as one of raftkit 0.6.0, has room for anything. Owner: one
+/// A host that does not report its disk has room for anything. Owner: one
 /// plan.
 class Room {
  public:

@@ -174,7 +174,7 @@ void Router::find_leader(GroupId group, base::UniqueFunction<void(NodeId)> done)
   ask_for_leader(group, without(reachable_voters(group), site_.id()), std::move(done));
 }
 
-/// A host of raftkit 0.6.0 does not answer, and then the way of the last call is the best guess.
+/// If no host answers, the way of the last call is the best guess.
 void Router::ask_for_leader(GroupId group,
                             std::vector<NodeId> hosts,
                             base::UniqueFunction<void(NodeId)> done) {

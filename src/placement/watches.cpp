@@ -58,7 +58,6 @@ void Watches::park(std::uint64_t id) {
                        [this, id](const Result<Bytes>& reply) { on_hint(id, reply); });
 }
 
-/// A host of raftkit 0.6.0 parks nothing, so the watch then polls.
 void Watches::on_hint(std::uint64_t id, const Result<Bytes>& reply) {
   const auto outcome = base::decode_record<Outcome>(reply);
   if (outcome && outcome->error == Errc{}) return query(id);

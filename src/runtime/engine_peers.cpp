@@ -94,10 +94,7 @@ void Engine::on_group_request(GroupId group, NodeId from, std::uint64_t id, Byte
 
 void Engine::on_group_reply(GroupId group, NodeId from, std::uint64_t id, Result<Bytes> reply) {
   if (phase_ != Phase::running || hub_.links().is_foreign(from)) return;
-  if (group == kHostListGroup) {
-    const bool is_older = !reply && reply.error() == Errc::peer_unreachable;
-    return host_requests_.on_reply(from, id, is_older ? Errc::not_supported : std::move(reply));
-  }
+  if (group == kHostListGroup) return host_requests_.on_reply(from, id, std::move(reply));
   if (group == GroupId{0} && host_requests_.maybe_take(from, id, reply)) return;
   if (const auto found = find(group)) found->requests().on_reply(from, id, std::move(reply));
 }

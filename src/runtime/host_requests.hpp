@@ -28,9 +28,8 @@ enum class Topic : std::uint8_t {
   watch = 9,
 };
 
-/// They travel as requests of kHostListGroup, which a host of 0.5.0 answers with peer_unreachable.
-/// A single Node carries only group 0, whose requests an older release would pass to the
-/// application. There both directions travel as replies with marked IDs, which it drops. Owner: the
+/// They travel as requests of kHostListGroup. A single Node carries only group 0, whose requests
+/// belong to the application. There both directions travel as replies with marked IDs. Owner: the
 /// engine's strand, on which all functions are called too.
 class HostRequests {
  public:
