@@ -1,13 +1,13 @@
 // raftkit's error codes, and the class that pairs a code with a message.
 #pragma once
 
-#include <concepts>
-#include <iosfwd>
 #include <string>
 #include <string_view>
 #include <type_traits>
 
 #include <boost/system/error_code.hpp>
+
+#include "raftkit/detail/printing.hpp"
 
 namespace raftkit {
 
@@ -94,7 +94,8 @@ enum class Errc {
 [[nodiscard]] error_code make_error_code(Errc code) noexcept;
 
 /// An error code and the words that make it useful: which file, which option, which value.
-/// The text is for people and may change; decide on the code.
+/// The text is for people and may change; decide on the code. `<<` prints message(), unless the
+/// program has an operator of its own.
 class [[nodiscard]] Error {
  public:
   Error(Errc code)
@@ -111,16 +112,15 @@ class [[nodiscard]] Error {
   friend bool operator==(const Error& error, Errc code) {
     return error.code_ == make_error_code(code);
   }
-  /// Prints message(). It is a template, so that a program's own operator takes precedence.
-  template <class Traits, std::same_as<Error> Self>
-  friend std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
-                                                      const Self& error) {
-    return out << error.message();
-  }
 
  private:
   error_code code_;
   std::string detail_;
+};
+
+template <>
+struct detail::Printer<Error> {
+  static std::string text_of(const Error& error) { return error.message(); }
 };
 
 }  // namespace raftkit

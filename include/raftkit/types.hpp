@@ -6,35 +6,25 @@
 #include <concepts>
 #include <cstdint>
 #include <functional>
-#include <iosfwd>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "raftkit/detail/printing.hpp"
 #include "raftkit/version.hpp"
 
 namespace raftkit {
 
 namespace detail {
 
-/// A 64-bit number with a name. Immutable value; converts to nothing.
+/// A 64-bit number with a name. Immutable value; converts to nothing. `<<` prints it as
+/// to_string() does, or else in decimal.
 template <class Tag>
 struct StrongInt {
   constexpr StrongInt() = default;
   constexpr explicit StrongInt(std::uint64_t number) : value(number) {}
 
   friend constexpr auto operator<=>(const StrongInt&, const StrongInt&) = default;
-  /// Prints the number as to_string() does, or else in decimal. It is a template, so that a
-  /// program's own operator takes precedence.
-  template <class Traits, std::same_as<Tag> Self>
-  friend std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
-                                                      const Self& number) {
-    if constexpr (requires { to_string(number); }) {
-      return out << to_string(number);
-    } else {
-      return out << std::to_string(number.value);
-    }
-  }
 
   std::uint64_t value = 0;
 };
@@ -109,12 +99,6 @@ struct EntryId {
   Index index;
 
   friend constexpr auto operator<=>(const EntryId&, const EntryId&) = default;
-  /// Prints the ID as to_string() does.
-  template <class Traits, std::same_as<EntryId> Self>
-  friend std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
-                                                      const Self& entry) {
-    return out << to_string(entry);
-  }
 };
 
 /// Lower-case hexadecimal without leading zeros, as etcd prints member and cluster IDs.
@@ -132,8 +116,29 @@ template <std::same_as<GroupId> Id>
 [[nodiscard]] std::string to_string(Id group) {
   return std::to_string(group.value);
 }
-/// "term/index".
+/// "term/index". `<<` prints the same.
 [[nodiscard]] std::string to_string(const EntryId& entry);
+
+namespace detail {
+
+template <class Tag>
+requires std::is_base_of_v<StrongInt<Tag>, Tag>
+struct Printer<Tag> {
+  static std::string text_of(Tag number) {
+    if constexpr (requires { to_string(number); }) {
+      return to_string(number);
+    } else {
+      return std::to_string(number.value);
+    }
+  }
+};
+
+template <>
+struct Printer<EntryId> {
+  static std::string text_of(const EntryId& entry) { return to_string(entry); }
+};
+
+}  // namespace detail
 
 }  // namespace raftkit
 

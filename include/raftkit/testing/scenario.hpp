@@ -56,9 +56,6 @@ struct SimScenario {
   [[nodiscard]] std::optional<std::string> unmet(const SimulationReport& report) const;
 };
 
-/// As read_scenario reads it.
-std::ostream& operator<<(std::ostream& out, const SimScenario& scenario);
-
 /// Comments begin with '#'. Seed, nodes and duration must be given, steps ascend by time.
 /// Errors: malformed, with `name`, the line, what stands there and what should.
 [[nodiscard]] Result<SimScenario> read_scenario(std::istream& in, const std::string& name);
@@ -75,3 +72,9 @@ std::ostream& operator<<(std::ostream& out, const SimScenario& scenario);
                                                 std::ostream* progress = nullptr);
 
 }  // namespace raftkit::testing
+
+/// `<<` prints a scenario as read_scenario() reads it.
+template <>
+struct raftkit::detail::Printer<raftkit::testing::SimScenario> {
+  static std::string text_of(const testing::SimScenario& scenario);
+};

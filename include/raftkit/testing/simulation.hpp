@@ -154,9 +154,7 @@ struct SimFaultStep {
 };
 using SimFaultPlan = std::vector<SimFaultStep>;  ///< ascending by time
 
-/// Prints a step in the form "at 1200 ms: split(3, 5) for 800 ms", followed by " in group 2" unless
-/// the group is 0.
-std::ostream& operator<<(std::ostream& out, const SimFaultStep& step);
+using raftkit::operator<<;
 
 /// Whether the plan of this seed cuts paths one after the other, and does nothing else. Every
 /// sixteenth does: it shows whether leaders stay.
@@ -403,3 +401,10 @@ struct SimulationReport {
 [[nodiscard]] SimulationReport simulate(const SimulationOptions& options);
 
 }  // namespace raftkit::testing
+
+/// `<<` prints a step in the form "at 1200 ms: split(3, 5) for 800 ms", followed by " in group 2"
+/// unless the group is 0.
+template <>
+struct raftkit::detail::Printer<raftkit::testing::SimFaultStep> {
+  static std::string text_of(const testing::SimFaultStep& step);
+};

@@ -1,6 +1,6 @@
 #include <algorithm>
 #include <array>
-#include <ostream>
+#include <sstream>
 
 #include "raftkit/testing/simulation.hpp"
 
@@ -349,12 +349,6 @@ std::string_view to_string(SimFault fault) {
   return FaultKind::of(fault).name;
 }
 
-std::ostream& operator<<(std::ostream& out, const SimFaultStep& step) {
-  out << "at " << step.at.count() << " ms: " << to_string(step.fault) << '(' << step.a << ", "
-      << step.b << ") for " << step.lasts.count() << " ms";
-  return step.group == 0 ? out : out << " in group " << step.group;
-}
-
 SimFaultPlan make_fault_plan(const SimulationOptions& options) {
   SimFaultPlan plan = draw_faults(options);
   if (options.previous_release) add_upgrade(plan, options);
@@ -366,3 +360,12 @@ SimFaultPlan make_fault_plan(const SimulationOptions& options) {
 }
 
 }  // namespace raftkit::testing
+
+std::string raftkit::detail::Printer<raftkit::testing::SimFaultStep>::text_of(
+    const testing::SimFaultStep& step) {
+  std::ostringstream out;
+  out << "at " << step.at.count() << " ms: " << to_string(step.fault) << '(' << step.a << ", "
+      << step.b << ") for " << step.lasts.count() << " ms";
+  if (step.group != 0) out << " in group " << step.group;
+  return out.str();
+}

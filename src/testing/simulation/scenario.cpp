@@ -4,7 +4,7 @@
 #include <charconv>
 #include <istream>
 #include <limits>
-#include <ostream>
+#include <sstream>
 #include <string_view>
 #include <vector>
 
@@ -220,22 +220,6 @@ std::optional<std::string> SimScenario::unmet(const SimulationReport& report) co
   return std::nullopt;
 }
 
-std::ostream& operator<<(std::ostream& out, const SimScenario& scenario) {
-  out << "seed " << scenario.seed << "\nnodes " << scenario.nodes << "\nduration "
-      << scenario.duration.count() << " ms\n";
-  if (scenario.operations_per_second)
-    out << "rate " << *scenario.operations_per_second << " per second\n";
-  if (scenario.groups > 0) out << "groups " << scenario.groups << '\n';
-  for (const auto& [word, field, option] : kSimLayouts) {
-    if (scenario.*field) out << word << '\n';
-  }
-  if (scenario.expected_faults) out << "expect " << *scenario.expected_faults << " faults\n";
-  if (scenario.least_term) out << "expect term " << *scenario.least_term << '\n';
-  for (const SimFaultStep& step : scenario.faults)
-    out << step << '\n';
-  return out;
-}
-
 Result<SimScenario> read_scenario(std::istream& in, const std::string& name) {
   Reader reader(name);
   for (std::string line; std::getline(in, line);) {
@@ -246,3 +230,21 @@ Result<SimScenario> read_scenario(std::istream& in, const std::string& name) {
 }
 
 }  // namespace raftkit::testing
+
+std::string raftkit::detail::Printer<raftkit::testing::SimScenario>::text_of(
+    const testing::SimScenario& scenario) {
+  std::ostringstream out;
+  out << "seed " << scenario.seed << "\nnodes " << scenario.nodes << "\nduration "
+      << scenario.duration.count() << " ms\n";
+  if (scenario.operations_per_second)
+    out << "rate " << *scenario.operations_per_second << " per second\n";
+  if (scenario.groups > 0) out << "groups " << scenario.groups << '\n';
+  for (const auto& [word, field, option] : testing::kSimLayouts) {
+    if (scenario.*field) out << word << '\n';
+  }
+  if (scenario.expected_faults) out << "expect " << *scenario.expected_faults << " faults\n";
+  if (scenario.least_term) out << "expect term " << *scenario.least_term << '\n';
+  for (const testing::SimFaultStep& step : scenario.faults)
+    out << step << '\n';
+  return out.str();
+}

@@ -1,0 +1,48 @@
+// The operator<< of all of raftkit's printable types. A program's own operator takes precedence.
+#pragma once
+
+#include <concepts>
+#include <iosfwd>
+#include <string>
+
+namespace raftkit {
+
+namespace detail {
+
+/// A type becomes printable by specializing this with `static std::string text_of(const Value&)`.
+template <class Value>
+struct Printer;
+
+template <class Value>
+concept Printable = requires(const Value& value) {
+  Printer<Value>::text_of(value);
+};
+
+/// The text of a printable value.
+struct Printed {
+  template <Printable Value>
+  Printed(const Value& value)  // NOLINT(google-explicit-constructor): operator<< converts with it
+      : text(Printer<Value>::text_of(value)) {}
+
+  std::string text;
+};
+
+/// This form takes any stream. It needs a conversion, so a program's operator for the type wins.
+template <class Traits>
+std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
+                                             const Printed& printed) {
+  return out << printed.text;
+}
+
+/// This form is less specialized than a program's operator for the type. Without it, a program's
+/// operator for std::optional<NodeId> would call itself to print the NodeId.
+template <std::same_as<std::ostream> Stream, Printable Value>
+Stream& operator<<(Stream& out, const Value& value) {
+  return out << Printer<Value>::text_of(value);
+}
+
+}  // namespace detail
+
+using detail::operator<<;
+
+}  // namespace raftkit
