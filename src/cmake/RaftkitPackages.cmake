@@ -47,6 +47,8 @@ raftkit-inspect verifies backups and the data of a stopped one.")
     set(CPACK_DEBIAN_RAFTKIT_LIBRARY_PACKAGE_${field} raftkit-tools)
     set(CPACK_DEBIAN_RAFTKIT_SERVER_PACKAGE_${field} raftkit-tools)
   endforeach()
+  # Only from 0.7.0 on does the library's package set all of the server's copies aside.
+  string(APPEND CPACK_DEBIAN_RAFTKIT_SERVER_PACKAGE_REPLACES ", libraftkit-dev (<< 0.7.0)")
   set(CPACK_DEBIAN_RAFTKIT_TOOLS_PACKAGE_CONFLICTS "libraftkit-dev, kvstore")
 endif()
 

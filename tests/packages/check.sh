@@ -93,5 +93,20 @@ fi
 for manual in "$scratch"/files/usr/share/man/man1/*.gz; do
   if command -v groff >/dev/null && zcat "$manual" | groff -man -Tascii -ww -z 2>&1 | grep .; then exit 1; fi
 done
+
+# unpack_beside NAME VERSION PACKAGE: dpkg unpacks PACKAGE where a stand-in for an older package has the tools.
+unpack_beside() {
+  local old=$scratch/$1_$2
+  local dpkg=(dpkg "--root=$old/root" --log=/dev/null --force-depends --force-script-chrootless --force-not-root)
+  (umask 022 && mkdir -p "$old"/package/{DEBIAN,usr/bin} "$old"/root/var/lib/dpkg/{info,updates})
+  printf '%s\n' "Package: $1" "Version: $2" "Architecture: all" "Maintainer: none" "Description: stand-in" >"$old/package/DEBIAN/control"
+  touch "$old"/package/usr/bin/raftkit-{ctl,inspect}
+  dpkg-deb --build "$old/package" "$old.deb"
+  PATH=$PATH:/usr/sbin:/sbin "${dpkg[@]}" --unpack "$old.deb" "$3"
+  [ -s "$old/root/usr/bin/raftkit-ctl" ]
+}
+unpack_beside libraftkit-dev 0.6.0 "${server[0]}"
+unpack_beside raftkit-tools 0.7.0 "${server[0]}"
+unpack_beside kvstore 0.7.0 "${library[0]}"
 rm -r "$scratch"
 echo "the packages are complete"
