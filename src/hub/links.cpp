@@ -114,6 +114,7 @@ void Links::on_report(const PeerReport& report) {
   switch (report.state) {
     case PeerState::connected:
       link.failure.reset();
+      link.is_outage_reported = false;
       link.connection = report;
       link.carries_groups = ports_.carries_groups(report.peer);
       if (link.carries_groups) link.is_beat_due = has_output_ = true;
@@ -167,6 +168,7 @@ std::vector<NodeId> Links::tick() {
     if (link.users == 0 && link.keep_until <= now_) is_announced_ = false;
     if (link.users > 0 || link.wants_beats) link.is_beat_due = has_output_ = true;
     if (!link.heard_since) set_ticket_of(host, 0);
+    maybe_report_outage(host, link);
     const std::uint64_t patience =
         std::max<std::uint64_t>(options_.election_timeout_ticks, kBeatsToMiss * link.beat_ticks);
     if (!link.heard_since || now_ - link.heard_at < patience) continue;
@@ -176,6 +178,18 @@ std::vector<NodeId> Links::tick() {
     silent.push_back(host);
   }
   return silent;
+}
+
+/// Members never start at the same moment, so a short outage is no news. The engine logs a
+/// rejection at once.
+void Links::maybe_report_outage(NodeId host, Link& link) {
+  constexpr std::uint64_t timeouts = 3;
+  if (link.users == 0 || link.connection || !link.failure ||
+      link.failure->state == PeerState::rejected ||
+      now_ < link.lost_at + timeouts * options_.election_timeout_ticks ||
+      std::exchange(link.is_outage_reported, true))
+    return;
+  ports_.observe({HostEvent::Kind::peer_unreachable, host, link.failure->error.message()});
 }
 
 // --- tickets for snapshots

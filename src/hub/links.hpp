@@ -112,6 +112,7 @@ class Links {
     bool carries_groups = false;
     std::optional<PeerReport> failure;  // the last one since it was connected
     std::uint64_t lost_at = 0;
+    bool is_outage_reported = false;
 
     std::vector<Notice> queued;
     bool is_beat_due = false;
@@ -128,6 +129,7 @@ class Links {
 
   [[nodiscard]] const Link* find(NodeId host) const;
   Link& find_or_add(NodeId host);
+  void maybe_report_outage(NodeId host, Link& link);
   void set_ticket_of(NodeId host, std::uint64_t ticket);
   void keep(Link& link) const;
   [[nodiscard]] static PeerAddress address_of(NodeId host, const Link& link);

@@ -30,6 +30,7 @@ struct HostEvent {
     founders_differ,  ///< `peer` has founded `group` with another list
     member_differs,   ///< `peer` expects the member `detail` of `group` here
     compaction_held,
+    peer_unreachable,  ///< connections to `peer` keep failing, lately with `detail`
   };
 
   Kind kind = Kind::log_full;

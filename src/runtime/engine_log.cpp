@@ -82,6 +82,12 @@ void Engine::observe(const hub::HostEvent& event) {
                             "same options, so the two ignore each other; stop the hosts of the "
                             "wrong cluster, and start them with empty data directories",
                             {{"peer", to_string(event.peer)}});
+    case Kind::peer_unreachable:
+      return log_sink_->log(LogLevel::warn,
+                            "peer_unreachable",
+                            "cannot connect to a peer; check that it runs, that its "
+                            "--listen-peer-urls covers this URL, and that no firewall blocks it",
+                            {{"peer", to_string(event.peer)}, {"error", event.detail}});
     case Kind::peer_heard:
       return log_sink_->log(LogLevel::info,
                             "host_heard",
@@ -92,7 +98,10 @@ void Engine::observe(const hub::HostEvent& event) {
 
 void Engine::log_peer(const PeerReport& report) {
   const auto peer = to_string(report.peer);
-  switch (report.state) {
+  // The hub reports a peer whose attempts keep failing.
+  const bool is_attempt =
+      report.state == PeerState::disconnected && hub_.links().connection(report.peer) == nullptr;
+  switch (is_attempt ? PeerState::connecting : report.state) {
     case PeerState::connecting:
     case PeerState::refused:
       log_sink_->log(LogLevel::debug, "peer_connecting", "no connection yet", {{"peer", peer}});

@@ -121,6 +121,39 @@ TEST_CASE_METHOD(Linked, "Too many notices for one message are split", "[hub][li
   CHECK(sent(1) == Notices{77, 1, {kSleep}, true, false, Notices::kVersion, 0, 0, 100});
 }
 
+TEST_CASE_METHOD(Linked, "Each long outage of a peer is reported once", "[hub][links]") {
+  const auto reports = [this] { return ports.count(hub::HostEvent::Kind::peer_unreachable); };
+  const PeerState attempt = GENERATE(PeerState::refused, PeerState::disconnected);
+  const auto fail_for = [&](int ticks) {
+    links.on_report({kPeer, PeerState::disconnected, Errc::peer_unreachable});
+    links.on_report({kPeer, attempt, Errc::peer_unreachable});
+    tick(ticks);
+  };
+
+  fail_for(29);
+  links.on_report({kPeer, PeerState::connected});
+  tick(100);
+  CHECK(reports() == 0);
+
+  fail_for(30);
+  CHECK(reports() == 1);
+  fail_for(100);
+  CHECK(reports() == 1);
+
+  links.on_report({kPeer, PeerState::connected});
+  fail_for(30);
+  CHECK(reports() == 2);
+}
+
+TEST_CASE_METHOD(Linked, "A peer that rejects this host is not unreachable", "[hub][links]") {
+  links.on_report({kPeer, PeerState::disconnected, Errc::peer_unreachable});
+  links.on_report({kPeer, PeerState::rejected, Errc::cluster_mismatch});
+
+  tick(100);
+
+  CHECK(ports.count(hub::HostEvent::Kind::peer_unreachable) == 0);
+}
+
 TEST_CASE_METHOD(Linked, "A single Node gets no notices", "[hub][links]") {
   ports.without_groups.insert(kPeer);
   links.on_report({kPeer, PeerState::connected});
