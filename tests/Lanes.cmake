@@ -11,13 +11,13 @@ set(RAFTKIT_LANE_quick
 set(RAFTKIT_LONG_PARTS simulations faults upgrade packages seeds clusters older ways)
 set(RAFTKIT_PART_simulations "property/.*_fresh")
 set(RAFTKIT_PART_faults "cluster/(faults_long|witness_under_faults_3|placed_faults|placed_full_disks.*|kubernetes|.*_quarter)")
-set(RAFTKIT_PART_upgrade "cluster/(mixed_versions|released_data)_${RAFTKIT_PREVIOUS_VERSION}" "cluster/(verdicts_after|placed)_upgrade")
-set(RAFTKIT_PART_packages "package/(containers|on_bare_debian|examples_of_0.[1-5].0|outside_(queue|sqlite|metastore|respkv|workq))")
+set(RAFTKIT_PART_upgrade "cluster/mixed_versions" "cluster/(released_data|placed_upgrade)_${RAFTKIT_PREVIOUS_VERSION}")
+set(RAFTKIT_PART_packages "package/(containers|on_bare_debian|outside_(queue|sqlite|metastore|respkv|workq|seats))")
 set(RAFTKIT_PART_seeds "property/(.*_model_large|.*_many.*)")
 set(RAFTKIT_PART_clusters
   "cluster/(site_loss_[35]|witness_under_faults_5|shards_faults_1000|auth_guards_stalls|.*_long)"
   "cluster/(states|kubernetes_.*|rights_under_faults|witness_bytes|npm_clients)" "unit/million_leases")
-set(RAFTKIT_PART_older "cluster/(mixed_versions_.*|released_data_.*|witnesses_after_upgrade|upgrade_release_to_hosts)")
+set(RAFTKIT_PART_older "cluster/((older_data|released_data|placed_upgrade)_.*|verdicts_after_upgrade|upgrade_release_to_hosts)")
 set(RAFTKIT_PART_ways "package/way_.*")
 
 # What .ci/release runs once more under each sanitizer. sharded_word_count is a placed cluster of Services on RocksDB.

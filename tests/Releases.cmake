@@ -13,9 +13,9 @@ endmacro()
 
 # The last one is the previous release.
 raftkit_release(0.1.0 249cfec kvstore)
-raftkit_release(0.2.0 a66942f kvstore counter)
+raftkit_release(0.2.0 a66942f kvstore)
 raftkit_release(0.3.0 3c76560 kvstore shards replicated_sql)
 raftkit_release(0.4.0 66d36dd kvstore shards replicated_sql)
 raftkit_release(0.5.0 b1954130 kvstore shards replicated_sql)
 raftkit_release(0.6.0 33f4dee1 kvstore shards replicated_sql sharded-word-count)
-raftkit_release(0.7.0 28c61311 kvstore shards replicated_sql sharded-word-count raftkit-ctl)
+raftkit_release(0.7.0 28c61311 kvstore shards replicated_sql sharded-word-count counter raftkit-ctl)

@@ -2,7 +2,7 @@
 # Builds programs that were written for a released version, unchanged, against today's installed library, and runs them.
 #
 # usage: released.sh BUILD-DIRECTORY SCRATCH-DIRECTORY PORT examples COMMIT
-#        released.sh BUILD-DIRECTORY SCRATCH-DIRECTORY PORT queue|sqlite|ledger|metastore|respkv|workq SOURCE-DIRECTORY
+#        released.sh BUILD-DIRECTORY SCRATCH-DIRECTORY PORT queue|sqlite|ledger|metastore|respkv|workq|seats SOURCE-DIRECTORY
 set -euo pipefail
 root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 rm -rf "$2" && mkdir -p "$2"
@@ -16,16 +16,14 @@ export CXXFLAGS="${CXXFLAGS:-} -Og" LDFLAGS="${LDFLAGS:-} -Wl,--strip-debug"
 build() { cmake -S "$1" -B build && cmake --build build --parallel 1 "${@:2}"; }
 scenario() { python3 "$root/tests/scenario/$1.py" --program "$2" --directory "$PWD/data" --port "$port" "${@:3}"; }
 
-# Today's fault scenarios, for the examples of 0.4.0 and later. Two of them look for their program beside the path of --kvstore.
+# Today's fault scenarios. Two of them look for their program beside the path of --kvstore.
 run_faults() {
   local scripts=$root/tests/scenario place=(--directory "$PWD/data" --port "$port")
   scenario jobs_backup build/jobs/jobs --inspect installed/bin/raftkit-inspect
   scenario sqlite_service build/sqlite/replicated_sql --repairs
   python3 "$scripts/grpc_members.py" --kvstore build/grpc/kvstore "${place[@]}"
-  [ ! -d examples/rocksdb ] || python3 "$scripts/word_count.py" build/rocksdb/word-count "$port"
-  if grep -q check-interval examples/shards/main.cpp; then
-    python3 "$scripts/host_repairs.py" --kvstore build/shards/kvstore --jobs 3 --trials 4 "${place[@]}"
-  fi
+  python3 "$scripts/word_count.py" build/rocksdb/word-count "$port"
+  python3 "$scripts/host_repairs.py" --kvstore build/shards/kvstore --jobs 3 --trials 4 "${place[@]}"
   python3 "$scripts/shards_faults.py" --program "$PWD/build/shards/shards" --directory "$PWD/data" --groups 48 --rounds 1 --pause 0.5 \
     --election-timeout=300
 }
@@ -44,13 +42,9 @@ case $4 in
     peer=http://127.0.0.1:$port
     printf '2\n3\n' | build/counter/counter --data-dir=counter "--listen-peer-urls=$peer" "--initial-advertise-peer-urls=$peer" \
       "--initial-cluster=default=$peer" | grep -x 5
-    [ ! -d examples/jobs ] || scenario jobs build/jobs/jobs
-    [ ! -d examples/shards ] || python3 examples/shards/demo.py --program build/shards/shards --port "$port" --groups 48
-    if git -C "$root" merge-base --is-ancestor 66d36dd "$5"; then
-      run_faults
-    elif [ -d examples/sqlite ]; then
-      scenario sqlite_service build/sqlite/replicated_sql
-    fi
+    scenario jobs build/jobs/jobs
+    python3 examples/shards/demo.py --program build/shards/shards --port "$port" --groups 48
+    run_faults
     ;;
   queue)
     build "$5" --target jobq
@@ -60,7 +54,7 @@ case $4 in
     build "$5"
     ctest --test-dir build --output-on-failure
     ;;
-  ledger | metastore | respkv | workq) "$5/run.sh" "$PWD/installed" "$PWD/build" ;;
+  ledger | metastore | respkv | workq | seats) "$5/run.sh" "$PWD/installed" "$PWD/build" ;;
   *) echo "released.sh: unknown program '$4'" >&2 && exit 2 ;;
 esac
 rm -r "$PWD"

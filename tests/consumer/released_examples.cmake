@@ -9,7 +9,5 @@ function(raftkit_uses_asio)
 endfunction()
 
 foreach(example IN ITEMS raw_node simulated counter jobs shards sqlite grpc rocksdb)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${example})
-    add_subdirectory(${example})
-  endif()
+  add_subdirectory(${example})
 endforeach()

@@ -37,9 +37,9 @@ set(verdicts --jobs 3 --inspect $<TARGET_FILE:raftkit-inspect>)
 scenario(verdicts 300 ${verdicts})
 scenario(verdicts_after_upgrade 1200 ${verdicts} --older ${RAFTKIT_RELEASE_0.5.0} SCRIPT verdicts NEEDS released_0.5.0)
 scenario(witnesses 300 --jobs 3)
-scenario(witnesses_after_upgrade 1200 --older ${RAFTKIT_RELEASE_0.2.0} SCRIPT witnesses NEEDS released_0.2.0)
+scenario(mixed_versions 1800 NEEDS released_${RAFTKIT_PREVIOUS_VERSION})
 foreach(version IN LISTS RAFTKIT_RELEASES)
-  scenario(mixed_versions_${version} 1800 --older ${RAFTKIT_RELEASE_${version}} SCRIPT mixed_versions NEEDS released_${version})
+  scenario(older_data_${version} 900 --older ${RAFTKIT_RELEASE_${version}} SCRIPT older_data NEEDS released_${version})
   if(version VERSION_GREATER_EQUAL 0.3.0)
     scenario(released_data_${version} 1200 --jobs 3 --older ${RAFTKIT_RELEASE_${version}} SCRIPT released_data
              NEEDS released_${version} shards $<TARGET_NAME_IF_EXISTS:replicated_sql>)
@@ -111,9 +111,11 @@ if(TARGET word-count)
     COMMAND ${full_disks} --directory ${CMAKE_CURRENT_BINARY_DIR}/placed_full_disks.data)
   raftkit_test(cluster/placed_full_disks_8 TIMEOUT 900 NEEDS raftkit-ctl
     COMMAND ${full_disks} --directory ${CMAKE_CURRENT_BINARY_DIR}/placed_full_disks_8.data --rocksdb-threads=8)
-  raftkit_test(cluster/placed_upgrade TIMEOUT 900 NEEDS released_${RAFTKIT_PREVIOUS_VERSION} raftkit-ctl raftkit-inspect
-    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/placed_upgrade.py --program $<TARGET_FILE:sharded-word-count>
-            --older ${RAFTKIT_PREVIOUS_COMMIT} --directory ${CMAKE_CURRENT_BINARY_DIR}/placed_upgrade.data)
+  foreach(version IN ITEMS 0.6.0 ${RAFTKIT_PREVIOUS_VERSION})
+    raftkit_test(cluster/placed_upgrade_${version} TIMEOUT 900 NEEDS released_${version} raftkit-ctl raftkit-inspect
+      COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/placed_upgrade.py --program $<TARGET_FILE:sharded-word-count>
+              --older ${RAFTKIT_RELEASE_${version}} --directory ${CMAKE_CURRENT_BINARY_DIR}/placed_upgrade_${version}.data)
+  endforeach()
 endif()
 if(TARGET grpc_member)
   scenario(grpc_members 120 NEEDS grpc_member)
@@ -143,8 +145,8 @@ raftkit_test_ports(port)
 raftkit_test(cluster/upgrade_to_hosts TIMEOUT 200
   COMMAND ${upgrade} --older $<TARGET_FILE:counter> --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/upgrade_to_hosts.data)
 raftkit_test_ports(port)
-raftkit_test(cluster/upgrade_release_to_hosts TIMEOUT 1200 NEEDS released_0.2.0
-  COMMAND ${upgrade} --older ${RAFTKIT_RELEASE_0.2.0} --port ${port}
+raftkit_test(cluster/upgrade_release_to_hosts TIMEOUT 1200 NEEDS released_${RAFTKIT_PREVIOUS_VERSION}
+  COMMAND ${upgrade} --older ${RAFTKIT_PREVIOUS_COMMIT} --port ${port}
           --directory ${CMAKE_CURRENT_BINARY_DIR}/upgrade_release_to_hosts.data)
 
 # judged_by(<name> <timeout in seconds> ARGUMENT...): NAME.py, whose programs use etcd's own clients. With --server etcd they

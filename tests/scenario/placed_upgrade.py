@@ -1,24 +1,30 @@
 #!/usr/bin/env python3
-"""Upgrades a placed cluster from an older release, rolls it back and upgrades it again, one host at a time.
+"""Upgrades a placed cluster by the commands of upgrade.md, while the callers of placed_faults.py keep calling and have their history checked.
 
-The callers of placed_faults.py keep calling, and their history is checked. All hosts must get one origin and keep it, although the older
-release drops it from the list of hosts. At the end a founder loses its directory, and must get its share again.
+The previous release is upgraded one host at a time, and rolled back. Both are repeated with a kill in place of SIGTERM, and one host
+returns to the old binary after a failed start of the new one. For an earlier release all hosts stop. All hosts must end with one origin.
+At the end a founder loses its directory, and must get its share again.
 
 Exit status: 0 if all checks hold, 1 if not, 77 without root, namespaces or loop devices, or if this clone lacks the commit.
 """
 import argparse
+import os
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
 
 import placed_faults
 import shards_faults
+from harness import pages
 from harness.members import wait_until
-from harness.releases import released_program
+from harness.releases import PREVIOUS_RELEASE, released_program
 from harness.shards_machines import HOSTS, demo
+
+STEPS = pages.blocks("docs/upgrade.md")
 
 
 class Upgrade:
@@ -30,57 +36,77 @@ class Upgrade:
     def data(self, host: int) -> str:
         return f"{self.cluster.directory}/host{host}/data"
 
-    def tool(self, host: int, name: str, *arguments: str) -> subprocess.CompletedProcess[str]:
+    def shell(self, host: int, commands: str) -> str:
         """Runs in the network namespace of the host, because the control socket has an abstract name."""
-        return subprocess.run(["nsenter", f"--net=/run/netns/host{host}", self.tools / name, *arguments],
-                              capture_output=True, text=True, check=False)
+        with tempfile.TemporaryDirectory() as home:
+            variables = dict(os.environ, PATH=f"{self.tools}:{os.environ['PATH']}", RAFTKIT_DATA_DIR=self.data(host))
+            done = subprocess.run(["nsenter", f"--net=/run/netns/host{host}", "bash", "-ec", commands], cwd=home, env=variables,
+                                  capture_output=True, text=True, timeout=2 * demo.STEP_SECONDS, check=False)
+        if done.returncode != 0:
+            raise demo.Failed(f"{commands!r} has ended with {done.returncode} on host {host}: {done.stdout}{done.stderr}")
+        return done.stdout
 
-    def origin_in(self, host: int, directory: str) -> str | None:
-        """raftkit-inspect reads only a directory that is not in use."""
-        found = re.search(r"origin of the cluster: (\w+)", self.tool(host, "raftkit-inspect", directory).stdout)
+    def origin_of(self, host: int) -> str | None:
+        """raftkit-inspect reads only a directory that is not in use. Files may vanish while they are copied."""
+        report = self.shell(host, 'cp -r "$RAFTKIT_DATA_DIR" copy || true; raftkit-inspect copy || true')
+        found = re.search(r"origin of the cluster: (\w+)", report)
         return found and found.group(1)
-
-    def kill_for_origin(self, host: int) -> str | None:
-        self.cluster.kill(host)
-        return self.origin_in(host, self.data(host))
-
-    def await_origins(self) -> None:
-        """The cluster gets its origin only after all hosts have reported with the new release. All may be well before that."""
-        def has_origin(host: int) -> bool:
-            with tempfile.TemporaryDirectory() as copy:
-                subprocess.run(["cp", "-rT", self.data(host), copy], capture_output=True, check=False)  # Files may vanish meanwhile.
-                return self.origin_in(host, copy) is not None
-        wait_until("all hosts have stored an origin", lambda: all(map(has_origin, HOSTS)), demo.STEP_SECONDS)
 
     def settle(self) -> None:
         self.load.await_answers(list(HOSTS))
-        wait_until("all is well",
-                   lambda: self.tool(0, "raftkit-ctl", f"--data-dir={self.data(0)}", "status").stdout.startswith("All is well with 4 hosts"),
+        wait_until("all is well", lambda: self.shell(0, "raftkit-ctl status || true").startswith("All is well with 4 hosts"),
                    demo.STEP_SECONDS)
 
-    def roll(self, program: str, is_rollback: bool = False) -> set[str | None]:
-        """Returns the origins that the hosts had stored before."""
-        print(f"restarting the hosts as {program}, after {self.load.answered.total()} answers", flush=True)
+    def stop(self, host: int, how: signal.Signals) -> None:
+        process = self.cluster.processes.pop(host)
+        process.send_signal(how)
+        process.wait(demo.STEP_SECONDS)
+
+    def roll(self, program: str, how: signal.Signals) -> None:
+        print(f"restarting the hosts as {program} with {how.name}, after {self.load.answered.total()} answers", flush=True)
+        self.shell(0, STEPS["before the first host"])
         self.cluster.program = program
-        origins = set()
         for host in HOSTS:
-            if is_rollback:  # The older release refuses a state on RocksDB that a kill has left.
-                self.cluster.processes[host].terminate()
-                self.cluster.processes[host].wait(demo.STEP_SECONDS)
-            origins.add(self.kill_for_origin(host))
+            self.shell(host, STEPS["before each host"])
+            self.stop(host, how)
             self.load.await_answers([other for other in HOSTS if other != host])
             self.cluster.start(host)
-            self.settle()
-        return origins
+            self.shell(host, STEPS["after each host"])
+        self.shell(0, STEPS["after the last host"])
+        self.settle()
 
-    def drop_origin_from_list(self) -> None:
-        """A snapshot has only the fields that the running release knows."""
-        done = [self.tool(host, "raftkit-ctl", f"--data-dir={self.data(host)}", "snapshot", "--group=hosts").returncode for host in HOSTS]
-        if done.count(0) < 3:
-            raise demo.Failed(f"the snapshots of the list have ended with {done}")
+    def return_after_a_failed_start(self, host: int, newer: str) -> None:
+        """The peer port is on an address that the host does not have."""
+        self.stop(host, signal.SIGTERM)
+        command = [newer if word == self.cluster.program else word for word in self.cluster.command(host) if "--listen" not in word]
+        failed = subprocess.run([*command, "--listen-peer-urls=http://10.0.0.200:7101"], stdin=subprocess.DEVNULL, capture_output=True,
+                                text=True, timeout=demo.STEP_SECONDS, check=False)
+        if failed.returncode != 1 or "10.0.0.200" not in failed.stderr.splitlines()[-1]:
+            raise demo.Failed(f"the start has not failed as planned: {failed}")
+        self.cluster.start(host)
+        self.shell(host, STEPS["after each host"])
+
+    def stop_all(self, program: str) -> None:
+        for host in HOSTS:
+            self.stop(host, signal.SIGTERM)
+        self.cluster.program = program
+        for host in HOSTS:
+            self.cluster.start(host)
+        self.shell(0, STEPS["after each host"])
+
+    def await_origin(self) -> str | None:
+        """A cluster of 0.6.0 gets its origin only after all hosts have reported. All may be well before that."""
+        origins: set[str | None] = set()
+
+        def agree() -> bool:
+            origins.clear()
+            origins.update(map(self.origin_of, HOSTS))
+            return len(origins) == 1 and None not in origins
+        wait_until("all hosts have stored one origin", agree, demo.STEP_SECONDS)
+        return origins.pop()
 
 
-def run(cluster: placed_faults.WordMachines, older: str, seed: int) -> None:
+def run(cluster: placed_faults.WordMachines, older: str, is_previous: bool, seed: int) -> None:
     cluster.set_up()
     newer = cluster.program
     upgrade = Upgrade(cluster, seed)
@@ -92,13 +118,16 @@ def run(cluster: placed_faults.WordMachines, older: str, seed: int) -> None:
     cluster.start(newcomer)
     upgrade.settle()
 
-    upgrade.roll(newer)
-    upgrade.await_origins()
-    origins = upgrade.roll(older, is_rollback=True)
-    if len(origins) != 1 or None in origins:
-        raise demo.Failed(f"the upgrade has given the hosts the origins {origins}")
-    upgrade.drop_origin_from_list()
-    upgrade.roll(newer)
+    if is_previous:
+        origin = upgrade.await_origin()
+        upgrade.return_after_a_failed_start(2, newer)
+        for how in (signal.SIGTERM, signal.SIGKILL):
+            upgrade.roll(newer, how)
+            upgrade.roll(older, how)
+        upgrade.roll(newer, signal.SIGTERM)
+    else:
+        upgrade.stop_all(newer)
+        origin = upgrade.await_origin()
 
     cluster.kill(1)
     shutil.rmtree(upgrade.data(1))
@@ -106,17 +135,17 @@ def run(cluster: placed_faults.WordMachines, older: str, seed: int) -> None:
     upgrade.settle()
     upgrade.load.stop()
     placed_faults.check_end(cluster, upgrade.load)
-    if (last := {upgrade.kill_for_origin(host) for host in HOSTS}) != origins:
-        raise demo.Failed(f"the origins have changed from {origins} to {last}")
+    if (last := upgrade.await_origin()) != origin:
+        raise demo.Failed(f"the origin has changed from {origin} to {last}")
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--older", required=True, help="the older sharded-word-count: the program, or the commit to build it from")
+    parser.add_argument("--older", default=PREVIOUS_RELEASE, help="the commit of the older sharded-word-count")
     options, flags = shards_faults.parse_flags(parser)
     older = released_program(options.older, "sharded-word-count")
     cluster = placed_faults.WordMachines(options.program, options.directory.resolve(), 7100, [*placed_faults.FLAGS, *flags])
-    return shards_faults.judge(cluster, lambda: run(cluster, older, options.seed))
+    return shards_faults.judge(cluster, lambda: run(cluster, older, options.older == PREVIOUS_RELEASE, options.seed))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""Upgrades what a release has written: witnesses, users, hosts and backups. mixed_versions.py covers plain kvstore members.
+"""Upgrades what a release has written: witnesses, users, hosts and backups. older_data.py covers plain kvstore members.
 
+Only the previous release runs beside the newer programs. For an earlier one, all members stop.
 The programs shards and replicated_sql must be in kvstore's directory.
 
 Exit status: 0 all cases pass, 1 one fails, 77 etcdctl is not installed, or this clone lacks the commit.
@@ -11,18 +12,20 @@ import os
 import shutil
 import signal
 import sys
+from collections.abc import Callable
 
 from harness.api_client import expect_equal
 from harness.backups import restore_member
 from harness.bad_days import MIB, Member, ctl, restore, start
 from harness.cases import expect, run
 from harness.members import Cluster, etcdctl, wait_until
-from harness.releases import PREVIOUS_RELEASE, reads_history_files, released_program
+from harness.releases import PREVIOUS_RELEASE, released_program
 from harness.traffic import Traffic
 
 MEMBERS = range(3)
 WITNESS = 2
 OLDER: dict[str, str] = {}  # the paths of the release's programs
+IS_PREVIOUS = True
 
 
 def ask_kvstore(cluster: Cluster, member: int, words: str) -> str:
@@ -43,6 +46,17 @@ def use_example(cluster: Cluster, name: str) -> str:
     cluster.options = lambda member: {flag: value for flag, value in options(member).items() if flag != "advertise-client-urls"}
     cluster.program = OLDER[name]
     return newer
+
+
+def turns(cluster: Cluster, newer: str, start_one: Callable[[int], None]) -> list[str]:
+    """Returns the programs with which a case restarts its members one by one. An earlier release is upgraded here."""
+    if IS_PREVIOUS:
+        return [newer, cluster.program, newer]
+    cluster.kill_all()
+    cluster.program = newer
+    for member in MEMBERS:
+        start_one(member)
+    return [newer]
 
 
 def wipe(cluster: Cluster) -> None:
@@ -71,16 +85,8 @@ class Puts(Traffic):
 
 
 def two_sites_with_users_are_upgraded_rolled_back_and_restored(cluster: Cluster) -> None:
-    def start_site(member: int, **changed: str) -> None:
-        cluster.start_member(member, initial_witnesses=cluster.names[WITNESS], witness=str(member == WITNESS).lower(), **changed)
-
-    def empty_history_files(member: int) -> None:
-        older, cluster.program = cluster.program, newer
-        start_site(member, history_files="false")
-        Member(cluster, member).wait_for_page("/readyz", 200)
-        wait_until("the store has an older format", lambda: Member(cluster, member).metric("kvstore_store_format") <= 6)
-        cluster.terminate(member)
-        cluster.program = older
+    def start_site(member: int) -> None:
+        cluster.start_member(member, initial_witnesses=cluster.names[WITNESS], witness=str(member == WITNESS).lower())
 
     newer, cluster.program = cluster.program, OLDER["kvstore"]
     cluster.flags = ["--bcrypt-cost=4", "--snapshot-count=20", "--snapshot-catchup-entries=2"]
@@ -90,15 +96,14 @@ def two_sites_with_users_are_upgraded_rolled_back_and_restored(cluster: Cluster)
     for words in ("user add root:r", f"put large {large}", "auth enable", f"--user=root:r snapshot save {backup}"):
         ask_kvstore(cluster, 0, words)
     with Puts(cluster) as puts:
-        for cluster.program, (member, survivor) in itertools.product((newer, OLDER["kvstore"], newer),
-                                                                     ((0, 1), (WITNESS, 0), (1, 0))):
+        puts.await_more()
+        programs = turns(cluster, newer, start_site)
+        for cluster.program, (member, survivor) in itertools.product(programs, ((0, 1), (WITNESS, 0), (1, 0))):
             wait_until("the sites are in step", lambda s=survivor: b"relies" not in etcdctl(
                 ["--user=root:r", "endpoint", "status", "--cluster"], cluster.client(s)).stdout)
             cluster.kill(member)
             ask_kvstore(cluster, survivor, f"--user=root:r put without {member}")
             puts.await_more()
-            if member != WITNESS and not reads_history_files(cluster.program):
-                empty_history_files(member)
             start_site(member)
             for reader in (0, 1):
                 found = ask_kvstore(cluster, reader, "--user=root:r get large z --print-value-only")
@@ -165,7 +170,7 @@ def hosts_are_upgraded_and_rolled_back(cluster: Cluster) -> None:
             ask_example(cluster, through, f"put {keys[-1]} {keys[-1]}")
 
     write(0)
-    for cluster.program in (newer, OLDER["shards"]):
+    for cluster.program in turns(cluster, newer, cluster.start_member):
         for member in MEMBERS:
             cluster.kill(member)
             write((member + 1) % 3)
@@ -192,9 +197,11 @@ def sessions_and_a_backup_of_the_library_are_read(cluster: Cluster) -> None:
 
 
 def main() -> int:
+    global IS_PREVIOUS
     own = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     own.add_argument("--older", default=PREVIOUS_RELEASE, help="the commit of 0.3.0 or a later release")
     commit = own.parse_known_args()[0].older
+    IS_PREVIOUS = commit == PREVIOUS_RELEASE
     OLDER.update((name, released_program(commit, name)) for name in ("kvstore", "shards", "replicated_sql"))
     return run([two_sites_with_users_are_upgraded_rolled_back_and_restored, hosts_are_upgraded_and_rolled_back,
                 a_store_within_its_quota_stays_within_it, sessions_and_a_backup_of_the_library_are_read],

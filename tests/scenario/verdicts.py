@@ -452,14 +452,13 @@ def barred_volumes_are_freed(cluster: Cluster, current: str) -> None:
     expect_service(cluster, b"kept")
 
 
-def barred_old_copy_is_freed_among_older_members(cluster: Cluster, current: str) -> None:
-    leader, intact, old = put_old_copy_back(cluster)
+def barred_old_copy_is_freed(cluster: Cluster, current: str) -> None:
+    *_, old = put_old_copy_back(cluster)
     refused(cluster, old, 1, "this member has acknowledged index")
     expect(inspection(cluster, old), LOST_ENTRIES)
+    cluster.kill_all()
     cluster.program = current
-    # An older leader keeps relying on the acknowledgements.
-    ctl(cluster, leader, "move-leader", f"{int(id_of(cluster, intact)):x}")
-    launch(cluster, old)
+    launch(cluster, *ALL)
     expect_lifting(cluster, old)
 
 
@@ -488,7 +487,7 @@ CASES = [
     restored_voters_wait_until_a_newer_learner_stops, *with_members(1, 3)(forced_cluster_restarts_with_a_new_id),
     *with_members(1)(sole_member_without_identity_is_salvaged),
 ]
-UPGRADE_CASES = [barred_volumes_are_freed, barred_old_copy_is_freed_among_older_members, barred_only_copy_has_its_verdict_withdrawn]
+UPGRADE_CASES = [barred_volumes_are_freed, barred_old_copy_is_freed, barred_only_copy_has_its_verdict_withdrawn]
 
 
 def main() -> int:

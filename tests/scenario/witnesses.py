@@ -1,11 +1,8 @@
 #!/usr/bin/env python3
 """What a kvstore witness serves and refuses, and how the data members treat it. The third member is the witness.
 
-With --older, it runs the cases in which a member has version 0.2.0 instead.
-
-Exit status: 0 all cases pass, 1 one fails, 77 etcdctl is not installed, or this clone lacks the commit.
+Exit status: 0 all cases pass, 1 one fails, 77 etcdctl is not installed.
 """
-import argparse
 import json
 import os
 import re
@@ -21,14 +18,12 @@ from harness.cases import Failed, expect, run
 from harness.certificates import CertificateAuthority
 from harness.http_calls import fetch
 from harness.members import STEP_SECONDS, STOP_SECONDS, environment, etcdctl, wait_until
-from harness.releases import released_program
 from harness.steps import REMOVED, ended, must, refusal, refused, start_alone, status
 
 WITNESS = 2
 IS_WITNESS = "this member is a witness, which stores no data and serves no clients"
 ONE_SITE = "kvstore: the leader relies on a witness, so new writes may be stored in one site only"
 TIMING = ["--heartbeat-interval=50", "--election-timeout=500"]
-OLDER = None  # the path of kvstore 0.2.0
 
 
 def same(found, wanted):
@@ -302,57 +297,12 @@ def a_witness_joins_a_cluster_with_tls_and_authentication(cluster):
     wait_until("a write succeeds", lambda: etcdctl([*root, "put", "key", "value"], cluster.client(0)).returncode == 0)
 
 
-def upgrade_with_a_waiting_witness(cluster, leader):
-    """The second member has the older version."""
-    cluster.flags += TIMING
-    cluster.command = lambda member: [OLDER if member == 1 else cluster.program]
-    start_without_witness(cluster, 0)
-    start_without_witness(cluster, 1)
-    cluster.wait_until_healthy(0)
-    cluster.wait_until_healthy(1)
-    must(["move-leader", id_of(cluster, leader)], f"{cluster.client(0)},{cluster.client(1)}")
-    add_witness(cluster)
-    wait_until("the witness says why it waits", lambda: "0.3.0 or later" in cluster.log(WITNESS))
-    for number in range(40):
-        must(["put", "key", str(number)], cluster.client(number % 2))
-        same(listed(cluster)[cluster.peer(WITNESS)].get("isLearner"), True)
-    same([process.poll() for process in cluster.processes], [None] * 3)
-    same(fetch(f"{cluster.client_url(WITNESS)}/readyz")[0], 503)
-
-    cluster.terminate(1)
-    cluster.command = lambda member: [cluster.program]
-    start_without_witness(cluster, 1)
-    await_ready_witness(cluster)
-    wait_until("the witness is accepted", lambda: is_accepted(cluster))
-    cluster.kill(0)
-    cluster.wait_until_healthy(1)
-    same(must(["get", "key", "--print-value-only"], cluster.client(1)), "39\n")
-
-
-def a_witness_waits_for_the_upgrade_of_a_follower(cluster):
-    upgrade_with_a_waiting_witness(cluster, leader=0)
-
-
-def a_witness_waits_for_the_upgrade_of_the_leader(cluster):
-    upgrade_with_a_waiting_witness(cluster, leader=1)
-
-
 CASES = [a_witness_serves_monitoring_and_refuses_clients, the_leader_shows_when_writes_are_in_one_site,
          data_members_do_not_take_a_witness_for_a_copy, a_witness_joins_a_cluster_with_tls_and_authentication,
          a_witness_notifies_systemd_and_keeps_its_role, a_late_witness_does_not_hold_back_the_feature_level,
          a_witness_refuses_a_directory_of_etcd, a_founder_without_initial_witnesses_starts_over,
          a_witness_that_was_added_as_the_second_voter_is_replaced, data_members_and_witnesses_answer_the_watchdog]
-UPGRADE_CASES = [a_witness_waits_for_the_upgrade_of_a_follower, a_witness_waits_for_the_upgrade_of_the_leader]
-
-
-def main():
-    global OLDER  # pylint: disable=global-statement
-    parser = argparse.ArgumentParser(add_help=False)
-    parser.add_argument("--older", help="kvstore 0.2.0: the program, or the commit to build it from")
-    OLDER = parser.parse_known_args()[0].older
-    OLDER = OLDER and released_program(OLDER)
-    return run(UPGRADE_CASES if OLDER else CASES, __doc__, "witnesses.data", parents=[parser])
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run(CASES, __doc__, "witnesses.data"))

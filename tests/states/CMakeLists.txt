@@ -7,8 +7,8 @@ raftkit_waiting_tests(cluster/methods)
 
 # The shell appends the path of a release, whose commit is the next word. The script builds it when it is first asked.
 set(with_release sh -c [[older=$("$0" "$1") && shift && exec "$@" --older "$older"]] ${PROJECT_SOURCE_DIR}/tests/scenario/released.sh)
-raftkit_test(cluster/states TIMEOUT 3600 NEEDS go-programs released_0.2.0
-  COMMAND ${with_release} ${RAFTKIT_RELEASE_0.2.0} ${table} --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/states.data)
+raftkit_test(cluster/states TIMEOUT 3600 NEEDS go-programs released_${RAFTKIT_PREVIOUS_VERSION}
+  COMMAND ${with_release} ${RAFTKIT_PREVIOUS_COMMIT} ${table} --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/states.data)
 raftkit_test(cluster/states_quarter TIMEOUT 1200 NEEDS go-programs
   COMMAND ${table} --quarter {seed} --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/states.data)
 set_tests_properties(cluster/states cluster/states_quarter PROPERTIES RUN_SERIAL ON)

@@ -7,7 +7,7 @@ import pathlib
 import re
 
 ROOT = pathlib.Path(os.path.abspath(__file__)).parents[3]
-BLOCK = re.compile(r"^<!-- test: (.+?) -->\n+```\w*\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+BLOCK = re.compile(r"^ *<!-- test: (.+?) -->\n+ *```\w*\n(.*?)^ *```$", re.MULTILINE | re.DOTALL)
 PROMPT = re.compile(r"^(\w+)# (.+)$")
 
 

@@ -17,7 +17,3 @@ def released_program(older: str, name: str = "kvstore") -> str:
     if built.returncode != 0:
         sys.exit(built.returncode)
     return built.stdout.strip()
-
-
-def reads_history_files(kvstore: str) -> bool:
-    return "--history-files" in subprocess.run([kvstore, "--help"], capture_output=True, text=True, check=False).stdout
