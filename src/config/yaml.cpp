@@ -223,7 +223,7 @@ Result<void> apply_text(const OptionTable& table,
                         const std::string& text,
                         Run& run) try {
   const YAML::Node document = YAML::Load(text);
-  if (auto checked = check_quotes(text); !checked) return checked;
+  if (auto checked = check_quotes(text, document); !checked) return checked;
   if (!document.IsDefined() || document.IsNull()) {
     run.notices.push_back({LogLevel::warn,
                            "config_file_empty",

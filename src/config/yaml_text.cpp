@@ -1,10 +1,8 @@
 #include "config/yaml_text.hpp"
 
 #include <algorithm>
-#include <sstream>
-#include <vector>
-#include <yaml-cpp/eventhandler.h>
-#include <yaml-cpp/parser.h>
+#include <set>
+#include <utility>
 
 #include "base/text/lookalike.hpp"
 #include "base/text/text.hpp"
@@ -15,39 +13,6 @@ namespace {
 
 constexpr auto kNone = std::string_view::npos;
 constexpr std::string_view kBlanks = " \t";
-
-// Where the scalars of a document begin.
-class ScalarPlaces final : public YAML::EventHandler {
- public:
-  using Mark = YAML::Mark;
-  using Style = YAML::EmitterStyle::value;
-
-  [[nodiscard]] const std::vector<Mark>& places() const { return places_; }
-
-  void OnScalar(const Mark& mark,
-                const std::string& /*tag*/,
-                YAML::anchor_t /*anchor*/,
-                const std::string& /*value*/) override {
-    places_.push_back(mark);
-  }
-  void OnDocumentStart(const Mark& /*mark*/) override {}
-  void OnDocumentEnd() override {}
-  void OnNull(const Mark& /*mark*/, YAML::anchor_t /*anchor*/) override {}
-  void OnAlias(const Mark& /*mark*/, YAML::anchor_t /*anchor*/) override {}
-  void OnSequenceStart(const Mark& /*mark*/,
-                       const std::string& /*tag*/,
-                       YAML::anchor_t /*anchor*/,
-                       Style /*style*/) override {}
-  void OnSequenceEnd() override {}
-  void OnMapStart(const Mark& /*mark*/,
-                  const std::string& /*tag*/,
-                  YAML::anchor_t /*anchor*/,
-                  Style /*style*/) override {}
-  void OnMapEnd() override {}
-
- private:
-  std::vector<Mark> places_;
-};
 
 // The quote that closes the one at the beginning of `text`.
 std::size_t closing_quote(std::string_view text) {
@@ -85,11 +50,14 @@ bool looks_like_option(std::string_view line) {
 }
 
 // Whether the text that is quoted at the beginning of `text` goes on where it was not meant to.
-bool is_left_open(std::string_view text) {
+// YAML wants its further lines to the right of its key, which is in `column`.
+bool is_left_open(std::string_view text, std::size_t column) {
   const std::size_t end = closing_quote(text);
   if (end == kNone) return true;
   const auto lines = split(text.substr(0, end), '\n');
-  return std::any_of(lines.begin() + 1, lines.end(), looks_like_option);
+  return std::any_of(lines.begin() + 1, lines.end(), [column](std::string_view line) {
+    return line.find_first_not_of(kBlanks) <= column && looks_like_option(line);
+  });
 }
 
 // The first quote of a line if a value can begin there.
@@ -128,20 +96,33 @@ std::string mistake_in(std::string_view line) {
   return {};
 }
 
+// An alias leads to a node again, even to one that contains the alias.
+using SeenNodes = std::set<std::pair<int, YAML::NodeType::value>>;
+
+Result<void> check_quotes_in(std::string_view text,
+                             const YAML::Node& node,
+                             int key_column,
+                             SeenNodes& seen) {
+  if (!seen.emplace(node.Mark().pos, node.Type()).second) return {};
+  for (const auto& part : node) {
+    const int column = node.IsMap() ? part.first.Mark().column : key_column;
+    auto checked = check_quotes_in(text, node.IsMap() ? part.first : part, column, seen);
+    if (checked && node.IsMap()) checked = check_quotes_in(text, part.second, column, seen);
+    if (!checked) return checked;
+  }
+  if (!node.IsScalar()) return {};
+  const std::string_view scalar = text.substr(static_cast<std::size_t>(node.Mark().pos));
+  const bool is_quoted = scalar.starts_with('"') || scalar.starts_with('\'');
+  if (!is_quoted || !is_left_open(scalar, static_cast<std::size_t>(key_column))) return {};
+  return Error(Errc::invalid_option,
+               at_line(static_cast<std::size_t>(node.Mark().line), kLeftOpen));
+}
+
 }  // namespace
 
-Result<void> check_quotes(const std::string& text) {
-  std::istringstream stream(text);
-  ScalarPlaces scalars;
-  YAML::Parser(stream).HandleNextDocument(scalars);
-  for (const YAML::Mark& mark : scalars.places()) {
-    const std::string_view scalar =
-        std::string_view(text).substr(static_cast<std::size_t>(mark.pos));
-    const bool is_quoted = scalar.starts_with('"') || scalar.starts_with('\'');
-    if (is_quoted && is_left_open(scalar))
-      return Error(Errc::invalid_option, at_line(static_cast<std::size_t>(mark.line), kLeftOpen));
-  }
-  return {};
+Result<void> check_quotes(std::string_view text, const YAML::Node& document) {
+  SeenNodes seen;
+  return check_quotes_in(text, document, 0, seen);
 }
 
 std::string explain(std::string_view text, const YAML::Mark& mark, const std::string& otherwise) {
@@ -152,7 +133,8 @@ std::string explain(std::string_view text, const YAML::Mark& mark, const std::st
     const std::size_t quote = opening_quote(lines[line]);
     if (quote == kNone) continue;
     const auto place = static_cast<std::size_t>(lines[line].data() - text.data()) + quote;
-    if (is_left_open(text.substr(place))) return at_line(line, kLeftOpen);
+    if (is_left_open(text.substr(place), lines[line].find_first_not_of(kBlanks)))
+      return at_line(line, kLeftOpen);
   }
   // yaml-cpp often notices in the next line.
   for (std::size_t line = last == 0 ? 0 : last - 1; line <= last; ++line) {

@@ -89,6 +89,23 @@ TEST_CASE("A quote that the next one closes is refused where it opens", "[config
         std::string("line 2: ") + kLeftOpen);
 }
 
+TEST_CASE("An open quote is found at any depth, and in UTF-16", "[config]") {
+  const std::string in_line_2 = std::string("line 2: ") + kLeftOpen;
+  CHECK(refusal_of("unknown:\n  key: 'a\n  other: b'\n") == in_line_2);
+  CHECK(refusal_of("log-outputs:\n- 'a\nname: b'\n") == in_line_2);
+  CHECK(refusal_of("name: a\n'pre-vote: false\n") == in_line_2);
+  CHECK(refusal_of("unknown: &itself [*itself]\nname: 'a\n") == in_line_2);
+  CHECK(refusal_of(utf16(u"# \u00fc\r\nname: 'a\r\npre-vote: false\r\n", true)) == in_line_2);
+}
+
+TEST_CASE("An indented line of a quoted text may look like an option", "[config]") {
+  const ServerOptions server;
+
+  run(server, GENERATE("name: 'Shop.\n  Hours: 9 to 5'\n", "name:\n  'Shop.\n  Hours: 9 to 5'\n"));
+
+  CHECK(server.name == "Shop. Hours: 9 to 5");
+}
+
 TEST_CASE("Quoted text may go over several lines and hold quotes", "[config]") {
   ServerOptions server;
 
