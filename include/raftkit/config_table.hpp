@@ -47,6 +47,7 @@ struct Option {
 struct OptionRow {
   Option option;  ///< with nothing left empty that has a default
   std::unique_ptr<OptionValue> value;
+  bool is_guarded = false;  ///< whether a GuardedOptions existed when the row was added
 };
 
 /// What the texts say about the program.
@@ -97,10 +98,34 @@ class OptionTable {
   [[nodiscard]] const Result<void>& validity() const { return validity_; }
 
  private:
+  friend class GuardedOptions;
+
   Program program_;
   std::vector<OptionRow> rows_;
   std::vector<Check> checks_;
   Result<void> validity_;
+  int guards_ = 0;  // the GuardedOptions that exist
+};
+
+/// Guards the options that are added to a table while this object exists. raftkit's options are
+/// guarded. A program's own are not, unless the program uses this class.
+///
+/// parse() refuses two likely mistakes in a guarded option: a variable whose value has a # beside a
+/// blank, and a duration in a file that is a number too small to mean nanoseconds. It also names
+/// stray quotes as the cause of a bad value, and knows etcd's special cases by the option's name.
+///
+/// Owner: the thread that fills the table, which must outlive this object.
+class GuardedOptions {
+ public:
+  explicit GuardedOptions(OptionTable& table) : table_(table) { ++table_.guards_; }
+  GuardedOptions(const GuardedOptions&) = delete;
+  GuardedOptions& operator=(const GuardedOptions&) = delete;
+  GuardedOptions(GuardedOptions&&) = delete;
+  GuardedOptions& operator=(GuardedOptions&&) = delete;
+  ~GuardedOptions() { --table_.guards_; }
+
+ private:
+  OptionTable& table_;
 };
 
 /// The invocations that the program knows: what goes to standard error with a malformed flag.

@@ -81,7 +81,7 @@ struct Bounds {
 /// A whole number without unit.
 [[nodiscard]] std::unique_ptr<OptionValue> bind(Milliseconds& variable,
                                                 Bounds<Milliseconds> bounds = {});
-/// With units, as "5s". A file also takes a whole number of nanoseconds, unless it is tiny.
+/// With units, as "5s". A file also takes a whole number of nanoseconds.
 [[nodiscard]] std::unique_ptr<OptionValue> bind(std::chrono::nanoseconds& variable,
                                                 Bounds<std::chrono::nanoseconds> bounds = {});
 

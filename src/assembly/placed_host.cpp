@@ -34,6 +34,7 @@ Result<void> PlacementOptions::validate() const {
 }
 
 void PlacementOptions::add_flags(config::OptionTable& table) {
+  const config::GuardedOptions guarded(table);
   table.add({"zone",
              "Placement",
              "Zone of this host, such as its rack. The replicas of a group lie in different zones "

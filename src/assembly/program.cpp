@@ -127,18 +127,8 @@ void poll_for_failure(const std::shared_ptr<Shutdown<Host>>& shutdown) {
 }
 
 template <class Options>
-std::optional<int> start_plain_program(
-    Options& options,
-    int argc,
-    const char* const* argv,
-    const std::function<void(config::OptionTable&)>& add_flags = {}) {
-  const std::string path = argc > 0 ? *argv : "raftkit";
-  const std::string version = std::to_string(RAFTKIT_VERSION_MAJOR) + "." +
-                              std::to_string(RAFTKIT_VERSION_MINOR) + "." +
-                              std::to_string(RAFTKIT_VERSION_PATCH);
-  config::OptionTable table({.name = path.substr(path.rfind('/') + 1),
-                             .version_text = "raftkit " + version + "\n",
-                             .has_backup_options = std::is_same_v<Options, LaunchOptions>});
+void add_raftkits_options(config::OptionTable& table, Options& options) {
+  const config::GuardedOptions guarded(table);
   config::add_member_options(table, options.member);
   table.add({.name = "notify-systemd",
              .group = "Member",
@@ -154,6 +144,22 @@ std::optional<int> start_plain_program(
                 config::bind_plain(options.member.initial_backup));
     }
   }
+}
+
+template <class Options>
+std::optional<int> start_plain_program(
+    Options& options,
+    int argc,
+    const char* const* argv,
+    const std::function<void(config::OptionTable&)>& add_flags = {}) {
+  const std::string path = argc > 0 ? *argv : "raftkit";
+  const std::string version = std::to_string(RAFTKIT_VERSION_MAJOR) + "." +
+                              std::to_string(RAFTKIT_VERSION_MINOR) + "." +
+                              std::to_string(RAFTKIT_VERSION_PATCH);
+  config::OptionTable table({.name = path.substr(path.rfind('/') + 1),
+                             .version_text = "raftkit " + version + "\n",
+                             .has_backup_options = std::is_same_v<Options, LaunchOptions>});
+  add_raftkits_options(table, options);
   if (add_flags) add_flags(table);
   const ProgramStart start = start_program(table, options.member, argc, argv);
   if (start.log != nullptr) options.log_sink = start.log;

@@ -5,14 +5,14 @@
 namespace raftkit::config {
 
 Result<void> assign(const OptionRow& row, std::string_view text) {
-  const bool is_tls_version =
-      row.option.name == "tls-min-version" || row.option.name == "tls-max-version";
+  const bool is_tls_version = row.is_guarded && (row.option.name == "tls-min-version" ||
+                                                 row.option.name == "tls-max-version");
   if (text.empty() && (row.value->is_reset_by_empty_text() || is_tls_version)) {
     row.value->reset();
     return {};
   }
   auto assigned = row.value->set(text);
-  if (!assigned && has_quotes_around(text))
+  if (!assigned && row.is_guarded && has_quotes_around(text))
     return Error(Errc::invalid_option, std::string(kQuotesLeft));
   if (assigned || row.option.unit.empty()) return assigned;
   return Error(Errc::invalid_option,

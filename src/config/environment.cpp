@@ -40,7 +40,7 @@ Result<void> assign_variable(const OptionRow& row,
                              const std::string& variable,
                              const std::string& value,
                              Run& run) {
-  auto assigned = check_no_comment(row.option.name, value);
+  auto assigned = row.is_guarded ? check_no_comment(row.option.name, value) : Result<void>();
   if (assigned) assigned = assign(row, value);
   if (!assigned)
     return Error(

@@ -295,6 +295,7 @@ void warn_of_max_snapshots(const MemberOptions& options, Run& run) {
 }  // namespace
 
 void add_member_options(OptionTable& table, MemberOptions& options) {
+  const GuardedOptions guarded(table);
   add_name_and_places(table, options);
   add_snapshots_and_timing(table, options);
   add_clustering_group(table, options);

@@ -31,7 +31,7 @@ void OptionTable::add(Option option, std::unique_ptr<OptionValue> value) {
   }
   if (option.file_key.empty()) option.file_key = option.name;
   if (option.default_text.empty()) option.default_text = value->text();
-  rows_.push_back({std::move(option), std::move(value)});
+  rows_.push_back({std::move(option), std::move(value), guards_ > 0});
 }
 
 const OptionRow* OptionTable::find(std::string_view name) const {

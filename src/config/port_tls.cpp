@@ -108,6 +108,7 @@ Notice ignored(const std::string& text) {
 }  // namespace
 
 void add_port_tls(OptionTable& table, PortUse use, PortTls& port) {
+  const GuardedOptions guarded(table);
   const Names& names = names_of(use);
   TlsOptions& options = port.options;
   add_files(table, names, options);

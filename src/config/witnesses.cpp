@@ -56,6 +56,7 @@ Result<ClusterId> id_with_witnesses(const InitialCluster& cluster) {
 }  // namespace
 
 void add_witness_options(OptionTable& table, MemberOptions& options) {
+  const GuardedOptions guarded(table);
   table.add({.name = "witness",
              .group = "Clustering",
              .help = "Run this member as a witness, which votes but stores no data and never "

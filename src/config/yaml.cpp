@@ -77,7 +77,7 @@ Result<std::string> list_text(const YAML::Node& node) {
 /// that is less than a ten-thousandth of the default. The value of an ignored option does no harm.
 Result<std::string> bare_duration(const std::string& number, const OptionRow& row) {
   using std::chrono::milliseconds;
-  if (row.option.scope == OptionScope::never) return number + "ns";
+  if (!row.is_guarded || row.option.scope == OptionScope::never) return number + "ns";
   const auto given = parse_duration(number + "ns");
   const auto usual = parse_duration(row.value->text());
   const auto least = std::clamp<std::chrono::nanoseconds>(
@@ -176,8 +176,9 @@ Notice unrecognized(const OptionTable& table, const std::string& path, const Ent
 
 Result<void> apply_entry(const OptionRow& row, const Entry& entry, Run& run) {
   if (is_none(row, entry.node)) return {};
-  // etcd takes this list only as one string. Earlier versions of kvstore took it only as a list.
-  const bool is_joined = row.option.name == "feature-gates" && entry.node.IsScalar();
+  // etcd takes this list only as one string.
+  const bool is_joined =
+      row.is_guarded && row.option.name == "feature-gates" && entry.node.IsScalar();
   const bool is_list = entry.key == "discovery-config.client.endpoints";
   if (is_list && entry.node.size() == 0) return {};
   const FileType type = is_list ? FileType::string_list : row.value->file_type();

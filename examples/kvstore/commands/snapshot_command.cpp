@@ -185,6 +185,7 @@ Result<void> check_restore_flags(RestoreFlags& flags) {
 int run_restore(std::span<const std::string> arguments) {
   RestoreFlags flags;
   config::OptionTable table = command_table("restore");
+  const config::GuardedOptions guarded(table);
   add_restored_member(table, flags.member);
   add_restored_data(table, flags);
   table.add_check([&](config::Run&) { return check_restore_flags(flags); });
@@ -208,6 +209,7 @@ int run_restore(std::span<const std::string> arguments) {
 int run_save(std::span<const std::string> arguments) {
   migration::SaveOptions options;
   config::OptionTable table = command_table("save");
+  const config::GuardedOptions guarded(table);
   table.add({.name = "data-dir",
              .group = "Member",
              .help = "Data directory of the stopped member. It is not modified. Required."},

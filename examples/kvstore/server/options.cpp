@@ -222,6 +222,7 @@ std::unique_ptr<config::OptionTable> make_option_table(ServerOptions& options) {
   const char* const directory = std::getenv("KVSTORE_DEFAULT_DATA_DIR");
   if (directory != nullptr) options.member.data_dir = directory;
   auto table = std::make_unique<config::OptionTable>(program());
+  const config::GuardedOptions guarded(*table);
   config::add_member_options(*table, options.member);
   config::add_witness_options(*table, options.member);
   add_urls(*table, options);

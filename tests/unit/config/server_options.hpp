@@ -27,6 +27,7 @@ struct ServerOptions {
   OptionTable table{Program{"server", "server Version: 1.0\n"}};
 
   ServerOptions() {
+    const GuardedOptions guarded(table);
     table.add({"config-file", "Member", "A file."}, bind(config_file));
     table.add({"name", "Member", "Its name."}, bind(name));
     table.add({"pre-vote", "Clustering", "Ask first."}, bind(pre_vote));

@@ -38,6 +38,15 @@ struct Server {
 
 }  // namespace
 
+TEST_CASE("kvstore's own options are guarded like raftkit's", "[kvstore][options]") {
+  const Server server;
+
+  const auto outcome = config::parse(*server.table, {}, {{"ETCD_METRICS", "basic # for now"}});
+
+  CHECK_THAT(std::get<config::Stop>(outcome).reason, Contains("includes a comment"));
+  CHECK(std::ranges::all_of(server.table->rows(), &config::OptionRow::is_guarded));
+}
+
 TEST_CASE("Help has etcd's groups in etcd's order, and then the options without effect",
           "[kvstore][options]") {
   const Server server;
