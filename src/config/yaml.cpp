@@ -132,15 +132,20 @@ bool has_nested_keys(const OptionTable& table, const std::string& key) {
          });
 }
 
+// `maps` counts the calls, because a map may merge itself.
 void collect(const OptionTable& table,
              const YAML::Node& map,
              const std::string& prefix,
-             std::vector<Entry>& entries) {
+             std::vector<Entry>& entries,
+             int& maps) {
+  if (++maps > 100)
+    throw YAML::Exception(map.Mark(),
+                          "a map merges itself, or more than 100 maps are merged: remove a \"<<\"");
   for (const auto& pair : map) {
     const std::string key = prefix + lower_case(pair.first.IsScalar() ? pair.first.Scalar() : "?");
     const bool is_merged = key == prefix + "<<" && pair.second.IsMap();
     if (is_merged || (pair.second.IsMap() && has_nested_keys(table, key))) {
-      collect(table, pair.second, is_merged ? prefix : key + '.', entries);
+      collect(table, pair.second, is_merged ? prefix : key + '.', entries, maps);
     } else {
       entries.push_back({key, pair.second, pair.first.Mark()});
     }
@@ -238,7 +243,8 @@ Result<void> apply_text(const OptionTable& table,
                          document.Mark(),
                          "must be a map of keys and values, not " + description(document)));
   std::vector<Entry> entries;
-  collect(table, document, "", entries);
+  int maps = 0;
+  collect(table, document, "", entries, maps);
   if (auto checked = check_colons(text, entries); !checked) return checked;
   return apply_entries(table, path, entries, run);
 } catch (const YAML::Exception& exception) {

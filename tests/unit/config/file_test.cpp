@@ -173,6 +173,11 @@ TEST_CASE("A merged map counts as if its keys stood there", "[config]") {
   CHECK_FALSE(server.pre_vote);
 }
 
+TEST_CASE("A map that merges itself is refused", "[config]") {
+  CHECK(refusal_of("common: &common\n  <<: *common\n<<: *common\n")
+            .starts_with("line 1: a map merges itself"));
+}
+
 TEST_CASE("A key without a blank behind its colon is refused", "[config]") {
   CHECK(refusal_of("pre-vote: true\nname:a\n") == "line 2: a space is missing after \"name:\"");
 }
