@@ -93,7 +93,7 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
-      - run: brew install boost ninja openssl@3 spdlog yaml-cpp
+      - run: brew install boost ninja nlohmann-json openssl@3 spdlog yaml-cpp
       - run: tests/consumer/elsewhere.sh
 
   alpine:
@@ -101,6 +101,6 @@ jobs:
     timeout-minutes: 60
     container: alpine:3.22
     steps:
-      - run: apk add bash boost-dev cmake coreutils g++ git linux-headers openssl-dev samurai spdlog-dev yaml-cpp-dev
+      - run: apk add bash boost-dev cmake coreutils g++ git linux-headers nlohmann-json openssl-dev samurai spdlog-dev yaml-cpp-dev
       - uses: actions/checkout@v4
       - run: tests/consumer/elsewhere.sh

@@ -17,7 +17,7 @@ raftkit_layer(assembly
           source_seed.cpp supervisor.cpp witness.cpp
           ${service} ${placement} ${control}
   PUBLIC raftkit::runtime raftkit::config
-  PRIVATE raftkit::logging ${stores} raftkit::transport raftkit::wire)
+  PRIVATE raftkit::logging ${stores} raftkit::transport raftkit::wire $<BUILD_INTERFACE:RaftkitDependency::nlohmann_json>)
 if(NOT raftkit_has_leveldb)
   target_compile_definitions(raftkit_assembly PRIVATE RAFTKIT_WITHOUT_LEVELDB)
 endif()

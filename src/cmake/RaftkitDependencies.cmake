@@ -2,7 +2,7 @@
 cmake_policy(VERSION 3.19...3.25)
 
 # raftkit_find(<library>)
-# Looks for Threads, Boost, OpenSSL, leveldb, spdlog, yaml-cpp, prometheus-cpp or RocksDB, and never fails. A target
+# Looks for Threads, Boost, OpenSSL, nlohmann_json, leveldb, spdlog, yaml-cpp, prometheus-cpp or RocksDB, and never fails. A target
 # that the project has made comes first. It sets raftkit_has_<library>, and raftkit_version_of_<library> if that is known.
 macro(raftkit_find library)
   if(COMMAND raftkit_find_${library})
@@ -75,12 +75,13 @@ macro(raftkit_find_OpenSSL)
   endif()
 endmacro()
 
-# The components link each optional library as RaftkitDependency::<library>, which stands for one of the library's own targets.
-foreach(raftkit_library IN ITEMS leveldb spdlog yaml-cpp prometheus-cpp RocksDB)
+# The components link each of these as RaftkitDependency::<library>, which stands for one of the library's own targets.
+foreach(raftkit_library IN ITEMS nlohmann_json leveldb spdlog yaml-cpp prometheus-cpp RocksDB)
   set(raftkit_target_of_${raftkit_library} RaftkitDependency::${raftkit_library})
   string(TOLOWER lib${raftkit_library}-dev raftkit_debian_package_of_${raftkit_library})
 endforeach()
 set(raftkit_debian_package_of_prometheus-cpp prometheus-cpp-dev pkg-config)
+set(raftkit_debian_package_of_nlohmann_json nlohmann-json3-dev)
 
 # raftkit_declare(<library> [GLOBAL]): makes RaftkitDependency::<library>, which stands for nothing yet.
 function(raftkit_declare library)
@@ -92,6 +93,7 @@ endfunction()
 # raftkit_bind(<library>): points RaftkitDependency::<library> at the target that this directory sees, and sets
 # raftkit_has_<library> to whether there is one.
 function(raftkit_bind library)
+  set(of_nlohmann_json nlohmann_json::nlohmann_json)
   set(of_leveldb leveldb::leveldb leveldb)
   set(of_spdlog spdlog::spdlog)
   set(of_yaml-cpp yaml-cpp::yaml-cpp yaml-cpp)

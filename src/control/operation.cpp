@@ -142,10 +142,10 @@ Operation::Outcome Operation::may_stop() {
     verdict = Error(Errc::invalid_argument, "a member that restarts could not connect again.");
   for (auto each = view_.groups.begin(); verdict && each != view_.groups.end(); ++each)
     verdict = weigh(view_, each->first, Step::stop, hosts);
-  if (verdict) return done({}, "Yes: the stop takes no working quorum away.", R"(,"ok":true)");
+  if (verdict) return done({}, "Yes: the stop takes no working quorum away.", {{"ok", true}});
   const std::string cause = view_.problems.empty() ? "" : " " + view_.problems.front().text;
   return Reply{Reply::Kind::unwell,
-               done({}, "No: " + verdict.error().message() + cause, R"(,"ok":false)")->text};
+               done({}, "No: " + verdict.error().message() + cause, {{"ok", false}})->text};
 }
 
 Operation::Outcome Operation::list_groups() {
@@ -180,10 +180,10 @@ Result<void> Operation::find_replica() {
 
 Operation::Outcome Operation::done(const Result<void>& outcome,
                                    const std::string& message,
-                                   const std::string& fields) const {
+                                   const JsonFields& fields) const {
   if (!outcome) return outcome.error();
   if (!request_.is_json) return Reply{Reply::Kind::done, text_of(message) + "\n"};
-  return Reply{Reply::Kind::done, R"({"message":)" + json_of(message) + fields + "}\n"};
+  return Reply{Reply::Kind::done, message_json(message, fields)};
 }
 
 std::optional<Reply> Operation::ask(const std::string& question) const {

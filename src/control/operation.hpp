@@ -50,15 +50,15 @@ class Operation {
   [[nodiscard]] Outcome list_events() { return listing(events_table(view_)); }
   [[nodiscard]] Outcome list_members();
   [[nodiscard]] Reply listing(const Table& table, Reply::Kind kind = Reply::Kind::done) const {
-    return {kind, request_.is_json ? table.json() + "\n" : table.text()};
+    return {kind, request_.is_json ? table_json(table) : table.text()};
   }
   [[nodiscard]] Result<void> check_group() const;
   /// Sets node_.
   [[nodiscard]] Result<void> find_replica();
-  /// `fields` are added to the JSON object, each after a comma.
+  /// `fields` are added to the JSON object.
   [[nodiscard]] Outcome done(const Result<void>& outcome,
                              const std::string& message,
-                             const std::string& fields = {}) const;
+                             const JsonFields& fields = {}) const;
   /// Returns the question, unless the operator has confirmed these very words, or given --yes.
   [[nodiscard]] std::optional<Reply> ask(const std::string& question) const;
   /// Returns false after a stop, or when the member no longer answers.

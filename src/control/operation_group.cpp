@@ -99,7 +99,7 @@ Operation::Outcome Operation::add_member() {
         " --initial-join=" + text_of(view_.hosts.at(view_.self).member.peer_urls) +
         (is("add-witness") ? " --witness" : ", and then promote it.");
   }
-  return done({}, message, R"(,"id":)" + json_of(to_string(*id)));
+  return done({}, message, {{"id", to_string(*id)}});
 }
 
 Operation::Outcome Operation::promote() {

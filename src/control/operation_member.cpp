@@ -142,10 +142,10 @@ Operation::Outcome Operation::back_up_cluster(const std::string& path) {
       *target_.cluster, path, file_options(), stop_, request_.may_be_stale ? this_host : quorum);
   if (!listed) return listed.error();
   if (*listed == quorum)
-    return done({}, "All groups are saved in " + path + ".", R"(,"stale":false)");
+    return done({}, "All groups are saved in " + path + ".", {{"stale", false}});
   return done({},
               "The known groups are saved in " + path + ": " + placement::kUnconfirmedList + ".",
-              R"(,"stale":true)");
+              {{"stale", true}});
 }
 
 Operation::Outcome Operation::back_up_replica(const std::string& path, bool is_current) {
@@ -157,10 +157,10 @@ Operation::Outcome Operation::back_up_replica(const std::string& path, bool is_c
   if (!written) return written.error();
   const std::string saved =
       path + " has the state up to entry " + to_string(written->meta.last.index) + ".";
-  if (is_current) return done({}, saved, R"(,"stale":false)");
+  if (is_current) return done({}, saved, {{"stale", false}});
   return done({},
               saved + " The member reaches no quorum, so newer writes may be missing.",
-              R"(,"stale":true)");
+              {{"stale", true}});
 }
 
 Operation::Outcome Operation::repair() {

@@ -6,6 +6,8 @@
 
 #include "raftkit/host_types.hpp"
 
+#include "transport/http/json.hpp"
+
 namespace raftkit::control {
 
 namespace {
@@ -139,6 +141,23 @@ std::vector<std::string> waiting_in(const ClusterView& view) {
   return view.placement ? view.placement->waiting : std::vector<std::string>();
 }
 
+transport::JsonOutput json_of(const Cell& cell) {
+  if (const auto* text = std::get_if<std::string>(&cell)) return *text;
+  const auto* number = std::get_if<Number>(&cell);
+  if (number == nullptr) return std::get<std::vector<std::string>>(cell);
+  return *number ? transport::JsonOutput(**number) : transport::JsonOutput();
+}
+
+transport::JsonOutput json_of(const Table& table) {
+  auto rows = transport::JsonOutput::array();
+  for (const auto& row : table.rows) {
+    auto& object = rows.emplace_back();
+    for (std::size_t column = 0; column < table.columns.size(); ++column)
+      object[table.columns[column]] = json_of(row.at(column));
+  }
+  return rows;
+}
+
 }  // namespace
 
 Table groups_table(const ClusterView& view) {
@@ -265,25 +284,34 @@ std::string problems_gauge(const std::vector<Problem>& problems) {
 }
 
 std::string status_json(const ClusterView& view) {
-  std::string text = view.problems.empty() ? R"({"ok":true)" : R"({"ok":false)";
-  const auto add = [&text](const char* key, const std::string& value) {
-    text.append(",\"").append(key).append("\":").append(value);
-  };
-  add("summary", json_of(summary_of(view)));
-  add("self", json_of(view.name_of(view.self)));
-  add("program", json_of(view.title));
-  add("cluster_id", json_of(to_string(view.cluster)));
   std::vector<std::string> sentences;
   std::ranges::transform(view.problems, std::back_inserter(sentences), &Problem::sentences);
-  add("problems", json_of(sentences));
-  add("details", problems_table(view).json());
-  add("waiting", json_of(waiting_in(view)));
-  add("hosts", view.has_hosts ? hosts_table(view).json() : "[]");
-  add("members", view.has_hosts ? "[]" : members_table(view, {}).json());
-  add("groups", groups_table(view).json());
-  add("moves", moves_table(view).json());
-  add("events", events_table(view).json());
-  return text + "}\n";
+  const transport::JsonOutput status = {
+      {"ok", view.problems.empty()},
+      {"summary", summary_of(view)},
+      {"self", view.name_of(view.self)},
+      {"program", view.title},
+      {"cluster_id", to_string(view.cluster)},
+      {"problems", sentences},
+      {"details", json_of(problems_table(view))},
+      {"waiting", waiting_in(view)},
+      {"hosts", json_of(view.has_hosts ? hosts_table(view) : Table())},
+      {"members", json_of(view.has_hosts ? Table() : members_table(view, {}))},
+      {"groups", json_of(groups_table(view))},
+      {"moves", json_of(moves_table(view))},
+      {"events", json_of(events_table(view))}};
+  return transport::json_text(status) + "\n";
+}
+
+std::string table_json(const Table& table) {
+  return transport::json_text(json_of(table)) + "\n";
+}
+
+std::string message_json(const std::string& message, const JsonFields& fields) {
+  transport::JsonOutput json = {{"message", message}};
+  for (const auto& field : fields)
+    std::visit([&](const auto& value) { json[field.first] = value; }, field.second);
+  return transport::json_text(json) + "\n";
 }
 
 }  // namespace raftkit::control

@@ -2,6 +2,10 @@
 // names.
 #pragma once
 
+#include <map>
+#include <string>
+#include <variant>
+
 #include "control/cluster_view.hpp"
 #include "control/table.hpp"
 
@@ -12,6 +16,11 @@ namespace raftkit::control {
 [[nodiscard]] Table events_table(const ClusterView& view);
 [[nodiscard]] std::string status_text(const ClusterView& view);
 [[nodiscard]] std::string status_json(const ClusterView& view);
+/// Returns a line with an array, which has an object for each row.
+[[nodiscard]] std::string table_json(const Table& table);
+using JsonFields = std::map<std::string, std::variant<bool, std::string>>;
+/// Returns a line with an object, which has "message" and then `fields`.
+[[nodiscard]] std::string message_json(const std::string& message, const JsonFields& fields);
 /// Returns the gauge in Prometheus' text format, with a series for each code.
 [[nodiscard]] std::string problems_gauge(const std::vector<Problem>& problems);
 

@@ -16,14 +16,6 @@ std::string text_of(const Cell& cell) {
   return text;
 }
 
-std::string json_of(const Cell& cell) {
-  if (const auto* number = std::get_if<1>(&cell)) return *number ? text_of(cell) : "null";
-  if (const auto* text = std::get_if<std::string>(&cell)) return base::json_string(*text);
-  std::vector<std::string> items = std::get<std::vector<std::string>>(cell);
-  std::ranges::transform(items, items.begin(), base::json_string);
-  return "[" + config::join(items) + "]";
-}
-
 std::string Table::text() const {
   const auto width_of = [](const std::string& line) {
     return std::ranges::count_if(line, [](unsigned char each) { return (each & 0xc0U) != 0x80U; });
@@ -31,7 +23,7 @@ std::string Table::text() const {
   std::vector<std::string> lines(rows.size() + 1);
   for (std::size_t column = 0; column < columns.size(); ++column) {
     const auto is_blank = [column](const std::vector<Cell>& row) {
-      return text_of(row.at(column)).empty() || json_of(row.at(column)) == "null";
+      return text_of(row.at(column)).empty() || row.at(column) == Cell(std::nullopt);
     };
     if (std::ranges::all_of(rows, is_blank)) continue;
     const auto widest = width_of(std::ranges::max(lines, {}, width_of));
@@ -46,20 +38,6 @@ std::string Table::text() const {
   for (const std::string& line : lines)
     text += line.substr(0, line.find_last_not_of(' ') + 1) + "\n";
   return text;
-}
-
-std::string Table::json() const {
-  std::string text = "[";
-  for (const auto& row : rows) {
-    if (text.size() > 1) text += ',';
-    for (std::size_t column = 0; column < columns.size(); ++column)
-      text.append(column == 0 ? "{\"" : ",\"")
-          .append(columns[column])
-          .append("\":")
-          .append(json_of(row.at(column)));
-    text += '}';
-  }
-  return text + "]";
 }
 
 }  // namespace raftkit::control

@@ -18,12 +18,9 @@ struct Table {
 
   /// Leaves out the columns that are empty or unknown in all rows.
   [[nodiscard]] std::string text() const;
-  /// Returns an array with an object for each row.
-  [[nodiscard]] std::string json() const;
 };
 
 /// Escapes what a terminal would act on.
 [[nodiscard]] std::string text_of(const Cell& cell);
-[[nodiscard]] std::string json_of(const Cell& cell);
 
 }  // namespace raftkit::control

@@ -3,7 +3,7 @@ add_library(raftkit_inspect STATIC files.cpp groups.cpp inspection.cpp print_jso
 add_library(raftkit::inspect ALIAS raftkit_inspect)
 target_include_directories(raftkit_inspect PUBLIC ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(raftkit_inspect PUBLIC raftkit::assembly
-                      PRIVATE raftkit_warnings raftkit::storage raftkit::transport)
+                      PRIVATE raftkit_warnings raftkit::storage raftkit::transport RaftkitDependency::nlohmann_json)
 
 add_executable(raftkit-inspect main.cpp)
 target_link_libraries(raftkit-inspect PRIVATE raftkit::inspect raftkit_warnings)

@@ -11,7 +11,6 @@
 #include <unistd.h>
 #include <utility>
 
-#include "base/text/escapes.hpp"
 #include "inspect/inspection.hpp"
 #include "inspect/print.hpp"
 #include "placement/cluster_backup.hpp"
@@ -268,16 +267,14 @@ int verify_cluster_backup(const Arguments& arguments, ProgressLine& line) {
       damages.push_back(sound.error().message());
   }
   line.clear();
-  std::string text;
-  for (const std::string& each : damages) {
-    if (arguments.json) text += (text.empty() ? "" : ",") + base::json_string(each);
-    if (!arguments.json) text += "damaged: " + each + "\n";
-  }
   if (arguments.json) {
-    std::cout << R"({"groups":)" << manifest.hashes.size() << R"(,"damages":[)" << text << "]}\n";
+    inspect::print_json(std::cout, manifest.hashes.size(), damages);
+    std::cout << '\n';
   } else {
-    std::cout << "the backup of a cluster with " << manifest.hashes.size() << " groups\n"
-              << (damages.empty() ? "no damage found\n" : text);
+    std::cout << "the backup of a cluster with " << manifest.hashes.size() << " groups\n";
+    for (const std::string& each : damages)
+      std::cout << "damaged: " << each << '\n';
+    if (damages.empty()) std::cout << "no damage found\n";
   }
   if (!is_written()) return 2;
   return damages.empty() ? 0 : 1;

@@ -21,6 +21,8 @@ void print_json(std::ostream& out, const Report& report);
 /// The same for the backup at `file`, which has been verified.
 void print_text(std::ostream& out, const std::string& file, const BackupInfo& backup);
 void print_json(std::ostream& out, const std::string& file, const BackupInfo& backup);
+/// The same for the backup of a cluster with that many groups.
+void print_json(std::ostream& out, std::size_t groups, const std::vector<std::string>& damages);
 
 /// As both spell it; "unknown" for what a newer release may have written.
 [[nodiscard]] std::string_view name_of(RecordReport::Kind kind);

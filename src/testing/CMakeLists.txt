@@ -25,7 +25,7 @@ raftkit_layer(testing
           simulation/sim_diagnosis.cpp simulation/sim_disks.cpp simulation/sim_placement.cpp simulation/sim_returns.cpp simulation/witness_checks.cpp
           simulation/sim_cluster_time.cpp simulation/sim_watchers.cpp
   PUBLIC raftkit::runtime raftkit::transport Threads::Threads
-  PRIVATE raftkit::storage raftkit::wire)
+  PRIVATE raftkit::storage raftkit::wire $<BUILD_INTERFACE:RaftkitDependency::nlohmann_json>)
 target_include_directories(raftkit_testing PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
 raftkit_uses_asio(raftkit_testing)
 raftkit_private_names(history/history_page.cpp or_null)

@@ -10,7 +10,8 @@ raftkit_layer(transport
           tcp/callback_urls.cpp tcp/inbound.cpp tcp/inbound_request.cpp tcp/inbound_stream.cpp tcp/listener.cpp
           tcp/outbound_stream.cpp tcp/tcp_context.cpp tcp/tcp_options.cpp tcp/tcp_peer.cpp
           tcp/tcp_snapshot_connector.cpp tcp/tcp_transport.cpp
-  PUBLIC raftkit::base raftkit::wire raftkit::tls Threads::Threads)
+  PUBLIC raftkit::base raftkit::wire raftkit::tls Threads::Threads
+  PRIVATE $<BUILD_INTERFACE:RaftkitDependency::nlohmann_json>)
 
 raftkit_uses_asio(raftkit_transport)
 # With sanitizers, g++ 12 sees uninitialised members in Beast's parser.

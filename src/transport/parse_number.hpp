@@ -1,4 +1,4 @@
-// Numbers in headers, URLs and JSON: the whole text, or nothing.
+// Numbers in headers and URLs: the whole text, or nothing.
 #pragma once
 
 #include <charconv>

@@ -46,7 +46,7 @@ try_conan() {
   ensure_tool conan
   export CONAN_HOME=$scratch/conan
   "$tool" profile detect
-  printf '%s\n' '[platform_requires]' boost/1.74.0 openssl/3.0.0 spdlog/1.10.0 yaml-cpp/0.7.0 \
+  printf '%s\n' '[platform_requires]' boost/1.74.0 nlohmann_json/3.11.2 openssl/3.0.0 spdlog/1.10.0 yaml-cpp/0.7.0 \
     '[platform_tool_requires]' cmake/3.25.0 '[conf]' "tools.build:jobs=$jobs" \
     'tools.cmake.cmaketoolchain:extra_variables={"CMAKE_CXX_FLAGS_RELEASE": {"value": "-O0", "cache": True, "type": "STRING"}}' \
     >>conan/profiles/default
@@ -61,7 +61,7 @@ try_vcpkg() {
   VCPKG_ROOT=${VCPKG_ROOT:-$(realpath "${tool%/*}/../share/vcpkg")}
   export VCPKG_ROOT VCPKG_FORCE_SYSTEM_BINARIES=1 VCPKG_DISABLE_METRICS=1 VCPKG_BINARY_SOURCES=clear VCPKG_MAX_CONCURRENCY=$jobs
   local name version
-  for name in boost-asio boost-beast boost-crc boost-system openssl spdlog yaml-cpp; do
+  for name in boost-asio boost-beast boost-crc boost-system nlohmann-json openssl spdlog yaml-cpp; do
     mkdir -p "system/$name"
     echo "{\"name\": \"$name\", \"version\": \"1\"}" >"system/$name/vcpkg.json"
     echo 'set(VCPKG_POLICY_EMPTY_PACKAGE enabled)' >"system/$name/portfile.cmake"
@@ -80,7 +80,7 @@ try_macos() {
   ensure_tool zig
   # Only the headers of the dependencies may be visible, and not glibc's beside them.
   mkdir -p include/openssl
-  ln -s /usr/include/{boost,leveldb,rocksdb,spdlog,fmt,yaml-cpp,prometheus} include
+  ln -s /usr/include/{boost,nlohmann,leveldb,rocksdb,spdlog,fmt,yaml-cpp,prometheus} include
   ln -s /usr/include/openssl/* /usr/include/*-linux-*/openssl/* include/openssl
   cmake -G Ninja -S "$root" -B build -DRAFTKIT_BUILD_TESTS=OFF -DRAFTKIT_BUILD_EXAMPLES=OFF
   local compile=("$tool" c++ -target aarch64-macos -std=c++20 -w -O0 -g0 -fno-sanitize=all -I"$root" -I"$root/include" -I"$root/src" -Iinclude

@@ -9,12 +9,14 @@
 
 #include "raftkit/config.hpp"
 
+#include "base/text/escapes.hpp"
 #include "base/utf8.hpp"
 #include "fuzz/input.hpp"
 #include "fuzz/target.hpp"
 #include "testing/check.hpp"
 #include "transport/http/http.hpp"
 #include "transport/http/json.hpp"
+#include "transport/http/peer_pages.hpp"
 #include "transport/url.hpp"
 
 namespace raftkit::fuzz {
@@ -23,7 +25,6 @@ namespace {
 
 using testing::require;
 using transport::HttpHeaders;
-using transport::JsonValue;
 
 enum class What : std::uint8_t {
   json = 0,
@@ -40,24 +41,15 @@ constexpr std::uint8_t kKinds = 9;
 
 // --- of the transport
 
-void check_strings(const JsonValue& value) {
-  if (value.kind == JsonValue::Kind::string) {
-    const auto again = transport::parse_json(transport::json_string(value.text));
-    require(again && again->text == value.text, "a JSON string is read as another one");
-    require(base::find_invalid_utf8(value.text) == std::string::npos, "it is no UTF-8");
-  }
-  for (const JsonValue& item : value.items)
-    check_strings(item);
-  for (const auto& field : value.fields)
-    check_strings(field.value);
-}
-
 void check_json(std::string_view text) {
-  const std::string written = transport::json_string(text);
+  const std::string written = base::json_string(text);
   require(base::find_invalid_utf8(written) == std::string::npos, "what is written is no UTF-8");
   const auto read = transport::parse_json(written);
-  require(read && read->text == base::valid_utf8(text), "a text is not what was written");
-  if (const auto value = transport::parse_json(text)) check_strings(*value);
+  require(read && *read == base::valid_utf8(text), "a text is not what was written");
+  require(transport::parse_json(transport::json_text(text)).has_value(), "it wrote no JSON");
+  const auto members =
+      transport::read_members({200, {{"X-Etcd-Cluster-ID", "1"}}, std::string(text)}, "urls");
+  require(members || members.error() == Errc::malformed, "a list has an unexpected error");
 }
 
 void check_peer_url(std::string_view text) {

@@ -79,7 +79,7 @@ try_debian() { # STEP SUITE
 
 try_two_libraries() {
   bare_debian two-libraries trixie \
-    --include=g++,cmake,ninja-build,ccache,git,libboost-dev,libssl-dev
+    --include=g++,cmake,ninja-build,ccache,git,libboost-dev,libssl-dev,nlohmann-json3-dev
   inside tests/toolchains/two_libraries.sh
 }
 
@@ -113,7 +113,7 @@ try_musl() {
 }
 
 try_aarch64() {
-  local library packages=g++-aarch64-linux-gnu,qemu-user-static,cmake,ninja-build,ccache,patch,python3,protobuf-compiler,catch2
+  local library packages=g++-aarch64-linux-gnu,qemu-user-static,cmake,ninja-build,ccache,patch,python3,protobuf-compiler,catch2,nlohmann-json3-dev
   for library in pkgconf libboost-dev libprotobuf-dev libssl-dev libleveldb-dev libspdlog-dev libyaml-cpp-dev \
     prometheus-cpp-dev libcrypt-dev libnghttp2-dev libsnappy-dev zlib1g-dev librapidcheck-dev libsqlite3-dev; do
     packages+=,$library:arm64

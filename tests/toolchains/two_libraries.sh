@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# For a system that has Boost and OpenSSL and none of raftkit's other libraries: a program with Node, TCP and the
+# For a system that has Boost, OpenSSL and nlohmann-json, and none of raftkit's other libraries: a program with Node, TCP and the
 # write-ahead log builds against an installation and by FetchContent, and what is missing is refused with its name.
 # usage: tests/toolchains/two_libraries.sh
 set -euo pipefail
@@ -27,7 +27,7 @@ refused 'apt install libleveldb-dev libspdlog-dev libyaml-cpp-dev prometheus-cpp
 cmake -B build/library -DRAFTKIT_BUILD_EXAMPLES=OFF -DRAFTKIT_BUILD_TESTS=OFF
 cmake --build build/library
 cmake --install build/library --prefix build/installed >/dev/null
-cmake -S tests/consumer/node -B build/found
+cmake -S tests/consumer/node -B build/found -DCMAKE_DISABLE_FIND_PACKAGE_nlohmann_json=ON
 cmake --build build/found
 counts build/found
 refused 'no component storage, because it was built without leveldb' -S tests/consumer/layer -DLAYER=storage
@@ -37,4 +37,4 @@ cmake -S tests/consumer/node -B build/fetched -DREPOSITORY="file://$PWD" -DCOMMI
   -DCMAKE_PROJECT_TOP_LEVEL_INCLUDES="$PWD/tests/consumer/fetch.cmake"
 cmake --build build/fetched
 counts build/fetched
-echo "Boost and OpenSSL are enough"
+echo "Boost and OpenSSL are enough, with nlohmann-json to build raftkit"

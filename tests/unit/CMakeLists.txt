@@ -55,7 +55,8 @@ unit_program(config FOLDERS config logging EXCEPT ~[vectors]
   LIBRARIES raftkit::config raftkit::logging rapidcheck RaftkitDependency::yaml-cpp)
 raftkit_test(unit/config_vectors COMMAND $<TARGET_FILE:unit_config> [vectors])
 unit_program(transport FOLDERS tls transport
-  LIBRARIES raftkit::tls raftkit::transport raftkit_testing_transport_suite rapidcheck OpenSSL::SSL OpenSSL::Crypto)
+  LIBRARIES raftkit::tls raftkit::transport raftkit_testing_transport_suite rapidcheck OpenSSL::SSL OpenSSL::Crypto
+            RaftkitDependency::nlohmann_json)
 unit_program(host FOLDERS host hub witness
   LIBRARIES raftkit_test_support raftkit::hub raftkit::runtime raftkit::transport raftkit::storage)
 unit_program(runtime FOLDERS backup file_snapshots guards launch_host launch_witness assembly node_state runtime
@@ -63,7 +64,7 @@ unit_program(runtime FOLDERS backup file_snapshots guards launch_host launch_wit
 unit_program(retries FOLDERS retries LIBRARIES raftkit_test_support raftkit::runtime raftkit::transport raftkit::storage)
 target_compile_definitions(unit_retries PRIVATE SOURCE_DIRECTORY="${PROJECT_SOURCE_DIR}")
 unit_program(testing FOLDERS inspect testing EXCEPT ~[simulation]~[scenario]
-  LIBRARIES raftkit_test_support raftkit::testing raftkit::inspect raftkit::storage raftkit::transport)
+  LIBRARIES raftkit_test_support raftkit::testing raftkit::inspect raftkit::storage raftkit::transport RaftkitDependency::nlohmann_json)
 raftkit_test(unit/simulator COMMAND $<TARGET_FILE:unit_testing> [simulation],[scenario])
 
 add_library(guest_orders SHARED guest/library/orders.cpp)

@@ -50,6 +50,7 @@ class Raftkit(ConanFile):
         wanted += [each for option, libraries in FEATURES.items() if self.options.get_safe(option) for each in libraries.values()]
         for reference in wanted:  # raftkit's CMake package looks for each of them.
             self.requires(reference, transitive_headers=True, transitive_libs=True)
+        self.requires("nlohmann_json/[>=3.11 <4]", visible=False)
 
     def build_requirements(self) -> None:
         self.tool_requires("cmake/[>=3.22]")

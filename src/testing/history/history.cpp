@@ -9,6 +9,7 @@
 #include <set>
 #include <stdexcept>
 
+#include "base/text/escapes.hpp"
 #include "transport/http/json.hpp"
 
 namespace raftkit::testing {
@@ -70,18 +71,20 @@ class Line {
 
   [[noreturn]] void refuse(const std::string& why) const { throw Malformed(where_ + ": " + why); }
   [[nodiscard]] const JsonValue* find(std::string_view name) const {
-    const JsonValue* found = value_.find(name);
-    return found == nullptr || found->kind == JsonValue::Kind::null ? nullptr : found;
+    const JsonValue& found = transport::field_of(value_, name);
+    return found.is_null() ? nullptr : &found;
   }
   [[nodiscard]] std::optional<std::uint64_t> maybe_number(std::string_view name,
                                                           int base = 10) const {
     const JsonValue* found = find(name);
     if (found == nullptr) return std::nullopt;
+    std::string digits = found->is_string() ? found->get<std::string>() : found->type_name();
+    if (found->is_number()) digits = found->dump();
     std::uint64_t number = 0;
-    const char* const last = found->text.data() + found->text.size();
-    const auto [end, code] = std::from_chars(found->text.data(), last, number, base);
-    if (found->text.empty() || code != std::errc() || end != last)
-      refuse("\"" + std::string(name) + "\" must be a whole number, not '" + found->text + "'");
+    const char* const last = digits.data() + digits.size();
+    const auto [end, code] = std::from_chars(digits.data(), last, number, base);
+    if (code != std::errc() || end != last)
+      refuse("\"" + std::string(name) + "\" must be a whole number, not '" + digits + "'");
     return number;
   }
   [[nodiscard]] std::uint64_t number(std::string_view name, int base = 10) const {
@@ -91,9 +94,9 @@ class Line {
   }
   [[nodiscard]] std::string text(std::string_view name) const {
     const JsonValue* found = find(name);
-    if (found == nullptr || found->kind != JsonValue::Kind::string)
+    if (found == nullptr || !found->is_string())
       refuse("\"" + std::string(name) + "\" must be a string");
-    return found->text;
+    return found->get<std::string>();
   }
   template <class Enum, std::size_t count>
   [[nodiscard]] Enum one_of(std::string_view name,
@@ -108,7 +111,7 @@ class Line {
   }
   [[nodiscard]] Line inner(std::string_view name) const {
     const JsonValue* found = find(name);
-    if (found == nullptr || found->kind != JsonValue::Kind::object)
+    if (found == nullptr || !found->is_object())
       refuse("\"" + std::string(name) + "\" must be an object");
     return {where_ + ", in \"" + std::string(name) + "\"", *found};
   }
@@ -161,9 +164,8 @@ HistoryOperation read_operation(const Line& line, History::Model model) {
     const Line server = line.inner("srv");
     if (const auto index = server.maybe_number("index")) each.index = Index{*index};
     if (const JsonValue* applied = server.find("applied")) {
-      if (applied->kind != JsonValue::Kind::boolean)
-        server.refuse("\"applied\" must be true or false");
-      each.took_effect = applied->text == "true";
+      if (!applied->is_boolean()) server.refuse("\"applied\" must be true or false");
+      each.took_effect = applied->get<bool>();
     }
   }
   if (each.returned.has_value() == (each.outcome == Outcome::unknown))
@@ -237,15 +239,15 @@ void write_history(std::ostream& out, const History& history) {
   out << R"({"type":"header","v":1,"model":")"
       << kModels.at(static_cast<std::size_t>(history.model)) << R"(","seed":")" << history.seed
       << R"(","nodes":)" << history.nodes << R"(,"clock":"ns-since-start","args":)"
-      << transport::json_string(history.reproduce) << R"(,"trace":")" << hex(history.trace_hash)
+      << base::json_string(history.reproduce) << R"(,"trace":")" << hex(history.trace_hash)
       << R"(","end":)" << history.end << R"(,"failure":)"
-      << (history.failure ? transport::json_string(*history.failure) : "null") << "}\n";
+      << (history.failure ? base::json_string(*history.failure) : "null") << "}\n";
   for (const HistoryOperation& each : history.operations)
     write(out, history, each);
   for (const auto& fault : history.faults)
-    out << R"({"type":"fault","name":)" << transport::json_string(fault.name) << R"(,"t0":)"
+    out << R"({"type":"fault","name":)" << base::json_string(fault.name) << R"(,"t0":)"
         << fault.begin << R"(,"t1":)" << fault.end << R"(,"args":{"who":)"
-        << transport::json_string(fault.who) << "}}\n";
+        << base::json_string(fault.who) << "}}\n";
   for (const auto& leader : history.leaders)
     out << R"({"type":"leader","node":)" << leader.node.value << R"(,"term":)" << leader.term.value
         << R"(,"t":)" << leader.begin << R"(,"t1":)" << or_null(leader.end) << "}\n";

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/text/escapes.hpp"
 #include "testing/history_page_template.hpp"
-#include "transport/http/json.hpp"
 
 namespace raftkit::testing {
 
@@ -41,7 +41,7 @@ std::string escaped(std::string_view text) {
 /// As json_string, and nothing in it ends the script that it stands in.
 std::string json_string(std::string_view text) {
   std::string safe;
-  for (const char letter : transport::json_string(text)) {
+  for (const char letter : base::json_string(text)) {
     if (letter == '<') {
       safe += "\\u003c";
     } else {

@@ -1,43 +1,30 @@
-// JSON as far as GET /members needs it. Does no I/O.
+// Reads and writes JSON with nlohmann-json, without exceptions. Few sources should include this
+// header, because it takes long to compile.
 #pragma once
 
-#include <cstdint>
-#include <optional>
+#include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "raftkit/result.hpp"
 
-#include "base/text/escapes.hpp"
-
 namespace raftkit::transport {
 
-/// Any JSON value. Numbers stay text, because member IDs do not fit a double.
-struct JsonValue {
-  enum class Kind : std::uint8_t { null, boolean, number, string, array, object };
+/// A value that was read. It may be nested to any depth, so never copy, compare or write an array
+/// or object of this type: these recurse.
+using JsonValue = nlohmann::json;
 
-  Kind kind = Kind::null;
-  std::string text;  ///< of a string, decoded; of a number or boolean, as it stands
-  std::vector<JsonValue> items;
-  struct Field;
-  std::vector<Field> fields;
+/// A value to be written. An object keeps its keys in the order in which they were added.
+using JsonOutput = nlohmann::ordered_json;
 
-  /// A field of an object, or nullptr.
-  [[nodiscard]] const JsonValue* find(std::string_view name) const;
-  /// As an unsigned number; empty if it is none.
-  [[nodiscard]] std::optional<std::uint64_t> number() const;
-};
-
-struct JsonValue::Field {
-  std::string name;
-  JsonValue value;
-};
-
-/// Texts are UTF-8: a byte that is part of no character becomes U+FFFD, as json_string() writes it.
-/// Errors: malformed, saying why; also for values nested deeper than anything sensible.
+/// A byte that is part of no UTF-8 character becomes U+FFFD. Errors: malformed, saying why.
 [[nodiscard]] Result<JsonValue> parse_json(std::string_view text);
 
-using base::json_string;
+/// Returns null if `object` is no object, or lacks the field.
+[[nodiscard]] const JsonValue& field_of(const JsonValue& object, std::string_view name);
+
+/// Returns `value` as one line. Invalid UTF-8 becomes U+FFFD, and the characters that a terminal
+/// would act on are escaped.
+[[nodiscard]] std::string json_text(const JsonOutput& value);
 
 }  // namespace raftkit::transport

@@ -1,6 +1,7 @@
 #include "transport/http/peer_pages.hpp"
 
 #include <algorithm>
+#include <iterator>
 
 #include "transport/http/json.hpp"
 #include "transport/parse_number.hpp"
@@ -19,46 +20,40 @@ HttpResponse plain(unsigned status, const std::string& sentence) {
   return {status, {{"Content-Type", "text/plain; charset=utf-8"}}, sentence + "\n"};
 }
 
-std::string json_strings(const std::vector<std::string>& list) {
-  std::string text = "[";
-  for (const auto& item : list)
-    text += (text.size() == 1 ? "" : ",") + json_string(item);
-  return text + "]";
+std::string text_in(const JsonValue& value) {
+  return value.is_string() ? value.get<std::string>() : "";
 }
 
 std::vector<std::string> texts(const JsonValue& list) {
   std::vector<std::string> texts;
-  for (const JsonValue& item : list.items)
-    texts.push_back(item.text);
+  if (list.is_array()) std::ranges::transform(list, std::back_inserter(texts), text_in);
   return texts;
 }
 
 /// The fields in etcd's order, left out when empty as there; `storeID` and `isWitness` are
 /// raftkit's.
-std::string json_of(const Member& member, bool learner, std::string_view client_urls_attribute) {
-  std::string text = "{\"id\":" + std::to_string(member.id.value) +
-                     ",\"peerURLs\":" + json_strings(member.peer_urls);
-  if (learner) text += ",\"isLearner\":true";
-  if (!member.name.empty()) text += ",\"name\":" + json_string(member.name);
+JsonOutput json_of(const Member& member, bool learner, std::string_view client_urls_attribute) {
+  JsonOutput json = {{"id", member.id.value}, {"peerURLs", member.peer_urls}};
+  if (learner) json["isLearner"] = true;
+  if (!member.name.empty()) json["name"] = member.name;
   const auto client_urls = member.attributes.find(std::string(client_urls_attribute));
   if (client_urls != member.attributes.end() && !client_urls->second.empty())
-    text += ",\"clientURLs\":" + json_strings(split(client_urls->second));
-  if (member.store != StoreId{}) text += ",\"storeID\":" + json_string(to_hex(member.store.value));
-  if (member.is_witness) text += ",\"isWitness\":true";
-  return text + "}";
+    json["clientURLs"] = split(client_urls->second);
+  if (member.store != StoreId{}) json["storeID"] = to_hex(member.store.value);
+  if (member.is_witness) json["isWitness"] = true;
+  return json;
 }
 
 HttpResponse members_page(const PageContent& content) {
   if (content.membership == nullptr) return plain(503, "this node knows no members yet");
-  std::string text;
+  JsonOutput members = JsonOutput::array();
   for (const Member& member : content.membership->members) {
-    text +=
-        (text.empty() ? "" : ",") +
-        json_of(member, content.membership->is_learner(member.id), content.client_urls_attribute);
+    members.push_back(
+        json_of(member, content.membership->is_learner(member.id), content.client_urls_attribute));
   }
   HttpResponse page{200,
                     {{"Content-Type", "application/json"}, {kCluster, to_string(content.cluster)}},
-                    "[" + text + "]\n"};
+                    json_text(members) + "\n"};
   if (content.host == NodeId{0}) return page;
   page.headers.add(kAnsweringHost, to_string(content.host));
   if (!content.own_urls.empty()) page.headers.add(kAnsweringUrls, joined(content.own_urls));
@@ -66,18 +61,18 @@ HttpResponse members_page(const PageContent& content) {
 }
 
 Result<Member> member_of(const JsonValue& json, std::string_view client_urls_attribute) {
-  const auto* id = json.find("id");
-  if (id == nullptr || !id->number() || *id->number() == 0)
+  const JsonValue& id = field_of(json, "id");
+  if (!id.is_number_unsigned() || id == 0)
     return Error(Errc::malformed, "a listed member has no ID");
   Member member;
-  member.id = NodeId{*id->number()};
-  if (const auto* name = json.find("name")) member.name = name->text;
-  if (const auto* urls = json.find("peerURLs")) member.peer_urls = texts(*urls);
-  if (const auto* urls = json.find("clientURLs"); urls != nullptr && !urls->items.empty())
-    member.attributes.emplace(client_urls_attribute, joined(texts(*urls)));
-  if (const auto* store = json.find("storeID"))
-    member.store = StoreId{parse_number<std::uint64_t>(store->text, 16).value_or(0)};
-  if (const auto* witness = json.find("isWitness")) member.is_witness = witness->text == "true";
+  member.id = NodeId{id.get<std::uint64_t>()};
+  member.name = text_in(field_of(json, "name"));
+  member.peer_urls = texts(field_of(json, "peerURLs"));
+  if (const auto urls = texts(field_of(json, "clientURLs")); !urls.empty())
+    member.attributes.emplace(client_urls_attribute, joined(urls));
+  member.store =
+      StoreId{parse_number<std::uint64_t>(text_in(field_of(json, "storeID")), 16).value_or(0)};
+  member.is_witness = field_of(json, "isWitness") == true;
   return member;
 }
 
@@ -111,7 +106,7 @@ Result<RemoteCluster> read_members(const HttpResponse& response,
     return Error(Errc::malformed, "the response to GET /members has no X-Etcd-Cluster-ID header");
   const auto json = parse_json(response.body);
   if (!json) return json.error();
-  if (json->kind != JsonValue::Kind::array)
+  if (!json->is_array())
     return Error(Errc::malformed, "the response to GET /members is not a JSON array");
 
   RemoteCluster remote;
@@ -121,11 +116,10 @@ Result<RemoteCluster> read_members(const HttpResponse& response,
   if (const auto urls = response.headers.find(kAnsweringUrls); !urls.empty())
     remote.host_urls = split(urls);
   std::map<NodeId, Member> members;
-  for (const JsonValue& item : json->items) {
+  for (const JsonValue& item : *json) {
     auto member = member_of(item, client_urls_attribute);
     if (!member) return std::move(member).error();
-    const auto* learner = item.find("isLearner");
-    const bool is_learner = learner != nullptr && learner->text == "true";
+    const bool is_learner = field_of(item, "isLearner") == true;
     const NodeId id = member->id;
     if (!members.emplace(id, *std::move(member)).second)
       return Error(Errc::malformed, "member " + to_string(id) + " is listed twice");

@@ -417,15 +417,15 @@ TEST_CASE("The report for programs is JSON with the same numbers", "[inspect]") 
 
   const auto json = transport::parse_json(text.str());
   REQUIRE(json);
-  CHECK(json->find("identity")->find("member")->text == "2");
-  const auto* log = json->find("log");
-  CHECK(log->find("kind")->text == "wal");
-  CHECK(log->find("segments")->items.size() == report.log->segments.size());
-  const auto& group = log->find("groups")->items.at(0);
-  CHECK(group.find("last")->number() == 70U);
-  CHECK(group.find("hard_state")->find("voted_for")->text == "1");
-  CHECK(group.find("entries")->items.at(0).find("type")->text == "normal");
-  CHECK(json->find("damages")->items.empty());
+  CHECK(json->at("identity").at("member") == "2");
+  const auto& log = json->at("log");
+  CHECK(log.at("kind") == "wal");
+  CHECK(log.at("segments").size() == report.log->segments.size());
+  const auto& group = log.at("groups").at(0);
+  CHECK(group.at("last") == 70);
+  CHECK(group.at("hard_state").at("voted_for") == "1");
+  CHECK(group.at("entries").at(0).at("type") == "normal");
+  CHECK(json->at("damages").dump() == "[]");
 }
 
 }  // namespace raftkit::inspect

@@ -60,20 +60,20 @@ TEST_CASE("The page names the first impossible operation, the reason and the cor
 TEST_CASE("The page's script gets the run, and the states around each operation", "[history]") {
   const JsonValue data = data_of(page_of(stale_read()));
 
-  CHECK(data.find("impossible")->number() == 4);
-  REQUIRE(data.find("core")->items.size() == 2);
-  CHECK(data.find("core")->items[0].number() == 3);
-  const auto& operations = data.find("ops")->items;
+  CHECK(data.at("impossible") == 4);
+  REQUIRE(data.at("core").size() == 2);
+  CHECK(data.at("core")[0] == 3);
+  const auto& operations = data.at("ops");
   REQUIRE(operations.size() == 6);
-  CHECK(operations[3].find("what")->text == "append 4 to list 3");
-  CHECK(operations[3].find("answer")->text == "length 3");
-  CHECK(operations[3].find("before")->text.starts_with("length 2 "));
-  CHECK(operations[3].find("after")->text.starts_with("length 3 "));
-  CHECK(operations[4].find("after")->text.starts_with("length 3 "));
-  CHECK(data.find("lists")->items.at(0).find("order")->items.size() == 5);
-  CHECK(data.find("faults")->items.at(0).find("who")->text == "1 | 2 3");
-  CHECK(data.find("leaders")->items.at(0).find("t1")->kind == JsonValue::Kind::null);
-  CHECK(data.find("power")->items.size() == 3);
+  CHECK(operations[3].at("what") == "append 4 to list 3");
+  CHECK(operations[3].at("answer") == "length 3");
+  CHECK(operations[3].at("before").get<std::string>().starts_with("length 2 "));
+  CHECK(operations[3].at("after").get<std::string>().starts_with("length 3 "));
+  CHECK(operations[4].at("after").get<std::string>().starts_with("length 3 "));
+  CHECK(data.at("lists").at(0).at("order").size() == 5);
+  CHECK(data.at("faults").at(0).at("who") == "1 | 2 3");
+  CHECK(data.at("leaders").at(0).at("t1").is_null());
+  CHECK(data.at("power").size() == 3);
 }
 
 TEST_CASE("A page shows a failure that is none of its clients' business", "[history]") {
@@ -86,7 +86,7 @@ TEST_CASE("A page shows a failure that is none of its clients' business", "[hist
   CHECK_THAT(page, Contains("<h1>Seed 42: failed</h1>"));
   CHECK_THAT(page,
              Contains("<pre>FAILED: durability: &lt;b&gt;node 2&lt;/b&gt; &amp; its log</pre>"));
-  CHECK(data_of(page).find("impossible")->kind == JsonValue::Kind::null);
+  CHECK(data_of(page).at("impossible").is_null());
 }
 
 TEST_CASE("Nothing in a history ends the script that it stands in", "[history]") {
@@ -96,7 +96,7 @@ TEST_CASE("Nothing in a history ends the script that it stands in", "[history]")
   const std::string page = page_of(history);
 
   CHECK(count(page, "</script>") == 2);  // the page's own
-  CHECK(data_of(page).find("faults")->items.at(0).find("who")->text == history.faults[0].who);
+  CHECK(data_of(page).at("faults").at(0).at("who") == history.faults[0].who);
 }
 
 TEST_CASE("A page needs nothing that is outside of it", "[history]") {
@@ -105,7 +105,7 @@ TEST_CASE("A page needs nothing that is outside of it", "[history]") {
   const std::string page = out.str();
 
   CHECK_THAT(page, Contains("<h1>Seed 2: no violation found</h1>"));
-  CHECK(data_of(page).find("ops")->items.size() > 50);
+  CHECK(data_of(page).at("ops").size() > 50);
   for (const char* outside : {"src=", "href=", "url(", "@import", "import(", "fetch("})
     CHECK_THAT(page, !Contains(outside));
   CHECK(count(page, "http") == 1);  // the name of SVG's elements

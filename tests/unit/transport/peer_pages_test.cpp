@@ -112,26 +112,24 @@ TEST_CASE("GET /members answers valid JSON whatever a member is called", "[trans
 }
 
 TEST_CASE("JSON strings survive being written and read", "[transport][json]") {
-  const std::string text = "quote\" back\\slash \x01\x1f\0 tab\t \xc3\xa4"s;
-  const auto value = parse_json(json_string(text));
-  REQUIRE(value);
-  CHECK(value->text == text);
-  CHECK(parse_json(R"("\u00e4\ud83d\ude00\/")")->text == "\xc3\xa4\xf0\x9f\x98\x80/");
+  const std::string text = "quote\" back\\slash \x01\x1f\0 tab\t \xc3\xa4 \\\x7f"s;
+  CHECK(parse_json(json_text(text)).value().get<std::string>() == text);
 }
 
-TEST_CASE("JSON numbers and escapes follow RFC 8259", "[transport][json]") {
-  for (const std::string number : {"0", "-0", "10.25", "1e5", "-1.5E-3", "18446744073709551615"})
-    CHECK(parse_json("\uFEFF [ " + number + " ]\r\n").value().items.at(0).text == number);
-  for (const char* text : {"01", "-", "+1", "1.", ".5", "1e", "1e+-1", "\"\\"})
-    CHECK_FALSE(parse_json(text));
-  for (const std::string escape : {"x", "u12", "u-123", "udc00", "ud800", "ud800\\u0041"})
-    CHECK_FALSE(parse_json("\"\\" + escape + "\""));
+TEST_CASE("Written JSON has nothing that a terminal acts on", "[transport][json]") {
+  CHECK(json_text("\x1b\x7f\xc2\x9b\u2066\u2069\u00e9") ==
+        "\"\\u001b\\u007f\\u009b\\u2066\\u2069\u00e9\"");
+}
+
+TEST_CASE("JSON may begin with a byte-order mark, and an error has a place", "[transport][json]") {
+  CHECK(parse_json("\uFEFF [ 5 ]\r\n").value().at(0).get<int>() == 5);
   CHECK(parse_json("[1,]").error().message() == "JSON: syntax error at byte 3");
+  CHECK(parse_json("[1e999]").error().message() == "JSON: a number is too large");
 }
 
 TEST_CASE("What is no UTF-8 is replaced in JSON, written or read", "[transport][json]") {
-  CHECK(json_string("No\xebl \u00e9") == "\"No\uFFFDl \u00e9\"");
-  CHECK(parse_json("\"No\xebl \u00e9\"")->text == "No\uFFFDl \u00e9");
+  CHECK(json_text("No\xebl \u00e9") == "\"No\uFFFDl \u00e9\"");
+  CHECK(parse_json("\"No\xebl \u00e9\"").value().get<std::string>() == "No\uFFFDl \u00e9");
 }
 
 TEST_CASE("What is no JSON is refused", "[transport][json]") {
@@ -151,7 +149,13 @@ TEST_CASE("What is no JSON is refused", "[transport][json]") {
   CHECK(parse_json(text).error() == Errc::malformed);
 }
 
-TEST_CASE("JSON nested beyond reason is refused", "[transport][json]") {
-  CHECK_FALSE(parse_json(std::string(100'000, '[')));
-  CHECK(parse_json("[[[[1]]]]"));
+TEST_CASE("A member's field of the wrong type is ignored, at any depth", "[transport][pages]") {
+  const std::string deep = std::string(500'000, '[') + std::string(500'000, ']');
+  const std::string field = GENERATE("name", "peerURLs", "clientURLs", "storeID", "isLearner");
+  const std::string body = "[{\"" + field + "\":" + deep + R"(,"id":5,"isWitness":{}}])";
+
+  const auto remote = read_members({200, {{"X-Etcd-Cluster-ID", "1"}}, body}, "c");
+
+  CHECK(remote.value().membership.voters == std::vector{NodeId{5}});
+  CHECK(parse_json(deep.substr(0, 500'000)).error() == Errc::malformed);
 }
