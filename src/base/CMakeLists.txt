@@ -5,7 +5,7 @@ raftkit_layer(base
           text/lookalike.cpp text/percent.cpp text/text.cpp text/url.cpp utf8.cpp verdict.cpp witness_state_machine.cpp
   PUBLIC Boost::headers)
 if(raftkit_has_own_Boost)  # Boost's own build has an include directory for each of its libraries.
-  foreach(library IN ITEMS asio beast crc system)
+  foreach(library IN ITEMS asio beast crc nowide system)
     target_link_libraries(raftkit_base PUBLIC $<BUILD_INTERFACE:$<TARGET_NAME_IF_EXISTS:Boost::${library}>>)
   endforeach()
 endif()

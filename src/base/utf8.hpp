@@ -1,4 +1,4 @@
-// UTF-8 validation, decoding and encoding.
+// Ways to go through a text that may not be valid UTF-8. Boost.Nowide decodes the characters.
 #pragma once
 
 #include <cstddef>
@@ -23,8 +23,5 @@ std::string_view take_character(std::string_view& text);
 
 /// Returns the code point of the first character of `text`, which must be valid.
 [[nodiscard]] char32_t first_character(std::string_view text);
-
-/// Appends the code point `number`. An invalid code point produces invalid UTF-8.
-void append_character(std::string& text, char32_t number);
 
 }  // namespace raftkit::base

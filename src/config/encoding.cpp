@@ -1,7 +1,10 @@
 #include "config/encoding.hpp"
 
 #include <algorithm>
-#include <array>
+#include <bit>
+#include <iterator>
+
+#include <boost/nowide/utf/utf.hpp>
 
 #include "base/text/text.hpp"
 #include "base/utf8.hpp"
@@ -12,49 +15,31 @@ namespace {
 
 constexpr std::string_view kMark = "\xEF\xBB\xBF";
 
-enum class ByteOrder { big, little };
-
-struct Encoding {
-  std::size_t unit = 1;  // bytes
-  ByteOrder order = ByteOrder::big;
-};
-
-// The rules of YAML, section 5.2.
-Encoding encoding_of(std::string_view bytes) {
-  std::array<int, 4> first = {-1, -1, -1, -1};
-  for (std::size_t at = 0; at < std::min(first.size(), bytes.size()); ++at)
-    first.at(at) = static_cast<unsigned char>(bytes[at]);
-  const auto [a, b, c, d] = first;
-  const bool has_big_mark = a == 0xfe && b == 0xff;
-  const bool has_little_mark = a == 0xff && b == 0xfe;
-  if (a == 0 && b == 0) return {4, ByteOrder::big};
-  if ((has_little_mark || b == 0) && c == 0 && d == 0) return {4, ByteOrder::little};
-  if (has_big_mark || a == 0) return {2, ByteOrder::big};
-  if (has_little_mark || b == 0) return {2, ByteOrder::little};
-  return {};
+template <class Unit>
+std::string utf8_of(std::string_view bytes, std::endian order) {
+  namespace utf = boost::nowide::utf;
+  std::basic_string<Unit> units(bytes.size() / sizeof(Unit), 0);
+  for (std::size_t at = 0; at < units.size() * sizeof(Unit); ++at) {
+    const std::size_t place = (order == std::endian::big ? ~at : at) % sizeof(Unit);
+    units[at / sizeof(Unit)] |= static_cast<Unit>((bytes[at] & 0xff) << (8 * place));
+  }
+  std::string text;
+  // What is no character becomes invalid UTF-8, and not U+FFFD, so that decode() refuses it.
+  for (auto next = units.begin(); next != units.end();)
+    utf::utf_traits<char>::encode(utf::utf_traits<Unit>::decode(next, units.end()),
+                                  std::back_inserter(text));
+  return text;
 }
 
-std::string to_utf8(std::string_view bytes, Encoding encoding) {
-  std::string text;
-  char32_t half = 0;  // the first one of a pair of surrogates
-  for (; bytes.size() >= encoding.unit; bytes.remove_prefix(encoding.unit)) {
-    char32_t unit = 0;
-    for (std::size_t at = 0; at < encoding.unit; ++at) {
-      const std::size_t place = encoding.order == ByteOrder::big ? at : encoding.unit - 1 - at;
-      unit = unit << 8U | static_cast<unsigned char>(bytes[place]);
-    }
-    const bool is_second = unit >= 0xdc00 && unit < 0xe000;
-    if (half != 0 && is_second) {
-      unit = 0x10000 + ((half - 0xd800) << 10U) + (unit - 0xdc00);
-    } else if (half != 0) {
-      base::append_character(text, half);  // which is none
-    }
-    const bool is_first = encoding.unit == 2 && unit >= 0xd800 && unit < 0xdc00;
-    half = is_first ? unit : 0;
-    if (!is_first) base::append_character(text, unit);
-  }
-  if (half != 0) base::append_character(text, half);
-  return text;
+// The rules of YAML, section 5.2.
+std::string to_utf8(std::string bytes) {
+  const auto is_zero = [&](std::size_t at) { return at < bytes.size() && bytes[at] == '\0'; };
+  const bool is_little = bytes.starts_with("\xFF\xFE") || is_zero(1);
+  if (is_zero(0) && is_zero(1)) return utf8_of<char32_t>(bytes, std::endian::big);
+  if (is_little && is_zero(2) && is_zero(3)) return utf8_of<char32_t>(bytes, std::endian::little);
+  if (bytes.starts_with("\xFE\xFF") || is_zero(0))
+    return utf8_of<char16_t>(bytes, std::endian::big);
+  return is_little ? utf8_of<char16_t>(bytes, std::endian::little) : bytes;
 }
 
 // Line ends of Windows and of old Macs, after which everything would be one line, or one comment.
@@ -70,8 +55,7 @@ std::string with_plain_line_ends(const std::string& text) {
 }  // namespace
 
 Result<std::string> decode(std::string bytes) {
-  const Encoding encoding = encoding_of(bytes);
-  std::string text = encoding.unit == 1 ? std::move(bytes) : to_utf8(bytes, encoding);
+  std::string text = to_utf8(std::move(bytes));
   if (text.starts_with(kMark)) text.erase(0, kMark.size());
   text = with_plain_line_ends(text);
   const std::size_t wrong = base::find_invalid_utf8(text);

@@ -1,4 +1,5 @@
-// A decoder that converts a configuration file to UTF-8.
+// A decoder that converts a configuration file to UTF-8. yaml-cpp reads the same encodings, but
+// does not hand out the text, which the check for open quotes needs.
 #pragma once
 
 #include <string>

@@ -61,7 +61,7 @@ try_vcpkg() {
   VCPKG_ROOT=${VCPKG_ROOT:-$(realpath "${tool%/*}/../share/vcpkg")}
   export VCPKG_ROOT VCPKG_FORCE_SYSTEM_BINARIES=1 VCPKG_DISABLE_METRICS=1 VCPKG_BINARY_SOURCES=clear VCPKG_MAX_CONCURRENCY=$jobs
   local name version
-  for name in boost-asio boost-beast boost-crc boost-system nlohmann-json openssl spdlog yaml-cpp; do
+  for name in boost-asio boost-beast boost-crc boost-nowide boost-system nlohmann-json openssl spdlog yaml-cpp; do
     mkdir -p "system/$name"
     echo "{\"name\": \"$name\", \"version\": \"1\"}" >"system/$name/vcpkg.json"
     echo 'set(VCPKG_POLICY_EMPTY_PACKAGE enabled)' >"system/$name/portfile.cmake"

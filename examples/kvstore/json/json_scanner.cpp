@@ -1,65 +1,37 @@
 #include "json/json_scanner.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <charconv>
 #include <cstdint>
+#include <iterator>
 #include <utility>
+
+#include <boost/nowide/utf/utf.hpp>
 
 namespace kvstore::json {
 
 namespace {
 
-constexpr char32_t kReplacement = 0xFFFD;
-constexpr char32_t kHighSurrogates = 0xD800;
-constexpr char32_t kLowSurrogates = 0xDC00;
-constexpr char32_t kAfterSurrogates = 0xE000;
-constexpr char32_t kAfterUnicode = 0x110000;
+using Utf8 = boost::nowide::utf::utf_traits<char>;
+using Utf16 = boost::nowide::utf::utf_traits<char16_t>;
+using boost::nowide::utf::is_valid_codepoint;
+
 constexpr std::size_t kCodeUnitLength = 6;  // a backslash, a "u" and four digits
 
-/// The number of bytes that follow the first in UTF-8.
-std::size_t continuation_count(char32_t point) {
-  if (point < 0x80) return 0;
-  if (point < 0x800) return 1;
-  return point < 0x10000 ? 2 : 3;
-}
-
-bool is_character(char32_t point) {
-  return point < kHighSurrogates || (point >= kAfterSurrogates && point < kAfterUnicode);
-}
-
+/// Appends U+FFFD if `point` is no character.
 void append_utf8(char32_t point, std::string& out) {
-  std::size_t more = continuation_count(point);
-  const char32_t marker = more == 0 ? 0 : 0xFF80U >> more;
-  out += static_cast<char>(marker | (point >> (6 * more)));
-  while (more-- > 0)
-    out += static_cast<char>(0x80U | ((point >> (6 * more)) & 0x3FU));
-}
-
-/// The length of the UTF-8 sequence that `text` begins with; 0 if there is none.
-std::size_t sequence_length(std::string_view text) {
-  const auto first = static_cast<unsigned char>(text.front());
-  if (first < 0x80) return 1;
-  const auto length = static_cast<std::size_t>(std::countl_one(first));
-  if (length < 2 || length > 4 || length > text.size()) return 0;
-  char32_t point = first & (0x7FU >> length);
-  for (const char next : text.substr(1, length - 1)) {
-    const auto byte = static_cast<unsigned char>(next);
-    if ((byte & 0xC0U) != 0x80U) return 0;
-    point = (point << 6) | (byte & 0x3FU);
-  }
-  return is_character(point) && continuation_count(point) == length - 1 ? length : 0;
+  Utf8::encode(is_valid_codepoint(point) ? point : U'\uFFFD', std::back_inserter(out));
 }
 
 }  // namespace
 
 std::string valid_utf8(std::string_view text) {
   std::string valid;
-  while (!text.empty()) {
-    const std::size_t length = sequence_length(text);
-    if (length == 0) append_utf8(kReplacement, valid);
-    valid += text.substr(0, length);
-    text.remove_prefix(std::max<std::size_t>(length, 1));
+  for (std::string_view::iterator at = text.begin(); at != text.end();) {
+    std::string_view::iterator next = at;
+    const char32_t point = Utf8::decode(next, text.end());
+    append_utf8(point, valid);
+    at = is_valid_codepoint(point) ? next : at + 1;  // as Go does
   }
   return valid;
 }
@@ -112,20 +84,17 @@ bool Scanner::take_escape(std::string& out) {
     position_ += 2;
     return true;
   }
-  auto point = code_unit_at(position_);
-  if (!point) return false;
+  const auto unit = code_unit_at(position_);
+  if (!unit) return false;
   position_ += kCodeUnitLength;
-  const char32_t next = code_unit_at(position_).value_or(0);
-  if (*point >= kHighSurrogates && *point < kLowSurrogates && next >= kLowSurrogates &&
-      next < kAfterSurrogates) {
-    point = 0x10000 + ((*point - kHighSurrogates) << 10) + (next - kLowSurrogates);
-    position_ += kCodeUnitLength;
-  }
-  append_utf8(is_character(*point) ? *point : kReplacement, out);
+  const std::uint16_t next = code_unit_at(position_).value_or(0);
+  const bool is_pair = Utf16::is_first_surrogate(*unit) && Utf16::is_second_surrogate(next);
+  if (is_pair) position_ += kCodeUnitLength;
+  append_utf8(is_pair ? Utf16::combine_surrogate(*unit, next) : *unit, out);
   return true;
 }
 
-std::optional<char32_t> Scanner::code_unit_at(std::size_t position) const {
+std::optional<std::uint16_t> Scanner::code_unit_at(std::size_t position) const {
   constexpr int hexadecimal = 16;
   const std::string_view escape = text_.substr(position, kCodeUnitLength);
   if (escape.size() < kCodeUnitLength || !escape.starts_with("\\u")) return std::nullopt;

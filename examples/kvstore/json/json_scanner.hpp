@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -35,7 +36,7 @@ class Scanner {
  private:
   [[nodiscard]] std::optional<Scalar> take_string();
   [[nodiscard]] bool take_escape(std::string& out);
-  [[nodiscard]] std::optional<char32_t> code_unit_at(std::size_t position) const;
+  [[nodiscard]] std::optional<std::uint16_t> code_unit_at(std::size_t position) const;
 
   std::string_view text_;
   std::size_t position_ = 0;

@@ -4,28 +4,22 @@
 
 #include <catch2/catch.hpp>
 
-using raftkit::base::append_character;
 using raftkit::base::find_invalid_utf8;
 using raftkit::base::first_character;
 using raftkit::base::take_character;
 using raftkit::base::valid_utf8;
 
-TEST_CASE("A character of each length is written and read again", "[base]") {
-  for (const char32_t character :
-       {U'\x7f', U'\u0080', U'\u07ff', U'\u0800', U'\uffff', U'\U00010000', U'\U0010ffff'}) {
-    std::string text;
-    append_character(text, character);
-    CHECK(find_invalid_utf8(text) == std::string::npos);
-    CHECK(first_character(text) == character);
-  }
+TEST_CASE("A character of each length is read", "[base]") {
+  std::string_view text = "\x7f\u07ff\uffff\U0010ffff";
+  CHECK(find_invalid_utf8(text) == std::string::npos);
+
+  for (const char32_t character : {U'\x7f', U'\u07ff', U'\uffff', U'\U0010ffff'})
+    CHECK(first_character(take_character(text)) == character);
 }
 
-TEST_CASE("What is no character becomes no UTF-8", "[base]") {
-  for (const char32_t number : {0xd800U, 0xdfffU, 0x110000U, 0xffffffffU}) {
-    std::string text = "a";
-    append_character(text, number);
+TEST_CASE("Surrogates, overlong forms, large numbers and cut characters are no UTF-8", "[base]") {
+  for (const char* text : {"a\xed\xa0\x80", "a\xe0\x80\x80", "a\xf4\x90\x80\x80", "a\xe2\x82"})
     CHECK(find_invalid_utf8(text) == 1);
-  }
 }
 
 TEST_CASE("A byte that is part of no character stands alone", "[base]") {

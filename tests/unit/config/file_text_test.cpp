@@ -40,6 +40,22 @@ TEST_CASE("UTF-8 and UTF-16, with a mark, give the same", "[config]") {
   CHECK_FALSE(server.pre_vote);
 }
 
+TEST_CASE("UTF-16 and UTF-32 are read in both byte orders, with or without a mark", "[config]") {
+  const ServerOptions server;
+  const unsigned width = GENERATE(2U, 4U);
+  const bool is_little = GENERATE(true, false);
+  const std::u32string mark = GENERATE(as<std::u32string>(), U"", U"\ufeff");
+  std::string bytes;
+  for (const char32_t unit : mark + U"# a comment\rname: \u010d\u20ac\r") {
+    for (unsigned at = 0; at < width; ++at)
+      bytes += static_cast<char>(unit >> (8 * (is_little ? at : width - 1 - at)));
+  }
+
+  run(server, bytes);
+
+  CHECK(server.name == "\u010d\u20ac");
+}
+
 TEST_CASE("UTF-16 with half a character is refused", "[config]") {
   const std::u16string half(1, char16_t{0xd801});
   CHECK(
