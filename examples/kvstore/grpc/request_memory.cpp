@@ -45,7 +45,8 @@ platform::Reservation MemoryTurn::take(std::size_t bytes, std::function<void()> 
   if (auto free = pool_->try_take(bytes)) return free;
   state_->on_turn = std::move(on_turn);
   pool_->async_take(
-      bytes, [weak = std::weak_ptr(state_), executor = executor_](platform::Reservation granted) {
+      bytes,
+      [weak = std::weak_ptr(state_), executor = executor_](platform::Reservation granted) {
         if (weak.expired()) return;
         boost::asio::post(executor, [weak, granted = std::move(granted)]() mutable {
           const auto state = weak.lock();
@@ -54,7 +55,8 @@ platform::Reservation MemoryTurn::take(std::size_t bytes, std::function<void()> 
           std::exchange(state->on_turn, nullptr)();
           state->granted.reset();
         });
-      });
+      },
+      [weak = std::weak_ptr(state_)] { return weak.expired(); });
   return nullptr;
 }
 

@@ -40,9 +40,11 @@ Reservation MemoryPool::take(std::size_t bytes) {
   return grant(bytes);
 }
 
-void MemoryPool::async_take(std::size_t bytes, std::function<void(Reservation)> then) {
+void MemoryPool::async_take(std::size_t bytes,
+                            std::function<void(Reservation)> then,
+                            std::function<bool()> is_given_up) {
   std::unique_lock lock(mutex_);
-  waiters_.push_back({bytes, std::move(then)});
+  waiters_.push_back({bytes, std::move(then), std::move(is_given_up)});
   serve_waiters(lock);
 }
 
@@ -64,7 +66,23 @@ void MemoryPool::serve_waiters(std::unique_lock<std::mutex>& lock) {
     waiter.then(std::move(reservation));
 }
 
+void MemoryPool::drop_given_up() {
+  std::vector<Waiter> dropped;
+  std::unique_lock lock(mutex_);
+  for (Waiter& waiter : std::exchange(waiters_, {})) {
+    if (waiter.is_given_up && waiter.is_given_up()) {
+      dropped.push_back(std::move(waiter));
+    } else {
+      waiters_.push_back(std::move(waiter));
+    }
+  }
+  serve_waiters(lock);
+  for (const Waiter& waiter : dropped)
+    waiter.then(nullptr);
+}
+
 void MemoryPool::tick(std::chrono::steady_clock::time_point now) {
+  drop_given_up();
   std::vector<std::weak_ptr<Held>> due;
   {
     const std::lock_guard lock(mutex_);

@@ -59,7 +59,11 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   [[nodiscard]] Reservation take(std::size_t bytes);
   /// Calls `then` when all who asked earlier are served and `bytes` are free, within this call or
   /// on the thread that frees them. More than the limit is granted when nothing else is held.
-  void async_take(std::size_t bytes, std::function<void(Reservation)> then);
+  /// tick() calls `then` with null instead once `is_given_up` returns true. That function is called
+  /// with a mutex held, so it must only read a flag.
+  void async_take(std::size_t bytes,
+                  std::function<void(Reservation)> then,
+                  std::function<bool()> is_given_up = {});
   /// Must be called at least once a second.
   void tick(std::chrono::steady_clock::time_point now);
   /// No caller waits for memory after this call, so that the server can shut down.
@@ -75,8 +79,10 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   struct Waiter {
     std::size_t bytes = 0;
     std::function<void(Reservation)> then;
+    std::function<bool()> is_given_up;
   };
 
+  void drop_given_up();
   /// Requires the mutex.
   [[nodiscard]] Reservation grant(std::size_t bytes);
   /// Unlocks the mutex.

@@ -29,6 +29,26 @@ TEST_CASE("Work gets memory in the order of asking, as soon as it is free", "[kv
   CHECK(served.front()->bytes() == 20);
 }
 
+TEST_CASE("A waiter that has given up leaves at the next tick, and those behind it are served",
+          "[kvstore][memory]") {
+  const auto pool = MemoryPool::make(10);
+  const Reservation held = pool->try_take(5);
+  bool is_given_up = false;
+  std::vector<Reservation> served;
+  const auto note = [&](Reservation granted) { served.push_back(std::move(granted)); };
+  pool->async_take(10, note, [&] { return is_given_up; });
+  pool->async_take(5, note);
+  pool->tick({});
+  REQUIRE(served.empty());
+
+  is_given_up = true;
+  pool->tick({});
+
+  REQUIRE(served.size() == 2);
+  CHECK(served.front()->bytes() == 5);
+  CHECK(served.back() == nullptr);
+}
+
 TEST_CASE("A holder is reminded only for time in which others have waited", "[kvstore][memory]") {
   const auto pool = MemoryPool::make(10);
   Reservation held = pool->try_take(10);

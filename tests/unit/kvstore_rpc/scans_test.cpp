@@ -93,6 +93,23 @@ TEST_CASE("Sorted lists take turns with their memory, and none is dropped", "[kv
   }
 }
 
+TEST_CASE("A list that waits for memory ends when its client leaves", "[kvstore][rpc]") {
+  LoneServer server(kLittleMemory);
+  put_many(server, 1000, 500);
+  Readers& readers = server.context().readers;
+  const platform::Reservation all = readers.whole_memory().take(kLittleMemory.whole_bytes);
+  RangeRequest descending = range_of("k", "l");
+  descending.set_sort_order(RangeRequest::DESCEND);
+  const auto list = server.ask<RangeResponse>("/etcdserverpb.KV/Range", descending);
+  server.run_until([&] { return readers.whole_memory().waiting() == 1; });
+
+  list->go_away();
+  readers.tick({});
+
+  REQUIRE(readers.whole_memory().waiting() == 0);
+  CHECK_FALSE(server.refusal_of(list).is_ok());
+}
+
 TEST_CASE("A response that cannot be divided is refused above its share, and counted",
           "[kvstore][rpc]") {
   LoneServer server(kLittleMemory);

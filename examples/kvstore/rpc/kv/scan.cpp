@@ -153,6 +153,17 @@ std::optional<ScanEnded> attempt_scan(const ServiceContext& context,
   return {};
 }
 
+void queue_scan(const ServiceContext& context, Scan scan, platform::Reservation whole);
+
+void await_memory(const ServiceContext& context, const Scan& scan, std::size_t bytes) {
+  context.readers.whole_memory().async_take(
+      bytes,
+      [&context, scan](platform::Reservation granted) {
+        queue_scan(context, scan, std::move(granted));
+      },
+      [&call = *scan.call] { return call.is_over(); });
+}
+
 void queue_scan(const ServiceContext& context, Scan scan, platform::Reservation whole) {
   const Call& call = *scan.call;
   const Readers::Kind kind = scan.kind;
@@ -169,10 +180,7 @@ void queue_scan(const ServiceContext& context, Scan scan, platform::Reservation 
     scan.kind = *next->next;
     if (next->whole_bytes == 0) return queue_scan(context, std::move(scan), std::move(whole));
     whole.reset();
-    context.readers.whole_memory().async_take(
-        next->whole_bytes, [&context, scan = std::move(scan)](platform::Reservation granted) {
-          queue_scan(context, scan, std::move(granted));
-        });
+    await_memory(context, scan, next->whole_bytes);
   };
   context.readers.async_read(
       kind, call.client(), std::move(read), [&call] { return call.is_over(); }, admission);
