@@ -85,6 +85,7 @@ class SortedKeys final : public KeyList {
       window_.keys.pop_front();
     }
     if (out.is_first_pass()) out.skip_rest(size - out.size());
+    keep_window(out.meter());
     return {};
   }
 
@@ -101,6 +102,7 @@ class SortedKeys final : public KeyList {
   struct Window {
     std::deque<KeyValue> keys;
     std::size_t bytes = 0;
+    platform::Reservation held;      ///< It counts `bytes` between the passes.
     std::optional<KeyValue> beyond;  ///< The first key that was left out.
     // Of the whole range:
     std::int64_t count = 0;
@@ -128,6 +130,13 @@ class SortedKeys final : public KeyList {
     return [this](const KeyValue& left, const KeyValue& right) {
       return precedes(left.view(), right.view());
     };
+  }
+
+  void keep_window(Meter& meter) {
+    if (window_.keys.empty()) return forget();
+    if (window_.held != nullptr) return window_.held->resize(window_.bytes);
+    window_.held = meter.keep(window_.bytes);
+    if (window_.held == nullptr) forget();
   }
 
   /// Returns the window that begins with `first`, or with the first key of all.

@@ -32,7 +32,8 @@ class Items {
   [[nodiscard]] virtual raftkit::Result<void> write(PieceWriter& out) = 0;
   /// Returns a list that goes on at the same place.
   [[nodiscard]] virtual std::shared_ptr<Items> copy() const = 0;
-  /// The memory that it keeps between passes to save time, and that forget() frees.
+  /// The memory that it keeps between passes to save time. It owns the Meter::keep() for that
+  /// memory, so forget() frees both.
   [[nodiscard]] virtual std::size_t cached_bytes() const { return 0; }
   virtual void forget() {}
   /// The size of what it has copied from the request.

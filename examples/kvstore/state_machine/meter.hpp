@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "mvcc/types.hpp"
+#include "platform/memory_pool.hpp"
 
 namespace kvstore {
 
@@ -45,6 +46,9 @@ class Meter {
   [[nodiscard]] virtual Room room_for(std::size_t bytes) { return {bytes}; }
   /// The memory for the keys that a streamed response sorts at a time.
   [[nodiscard]] virtual std::size_t max_sorted_bytes() const { return max_bytes_; }
+  /// Counts the sorted keys that a streamed response keeps until its next pass. It never waits.
+  /// Returns null if the response must forget them.
+  [[nodiscard]] virtual platform::Reservation keep(std::size_t /*bytes*/) { return nullptr; }
 
   /// Counts memory that cannot be divided into pieces, before it is allocated.
   virtual void take(std::size_t bytes) { bytes_ += bytes; }

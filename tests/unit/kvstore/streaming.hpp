@@ -5,13 +5,16 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <stdexcept>
 #include <string>
 
+#include "platform/memory_pool.hpp"
 #include "responses/streamed_message.hpp"
 
 namespace kvstore::test {
 
-/// Has `bytes` of room for a pass, and as much for sorting.
+/// Has `bytes` of room for a pass, and as much for sorting. It throws if the thread's message
+/// sorts while it holds memory, because a member's scan may have to wait there.
 class TightMeter final : public Meter {
  public:
   explicit TightMeter(std::size_t bytes) : Meter(bytes), room_(bytes) {}
@@ -22,10 +25,20 @@ class TightMeter final : public Meter {
     return {given};
   }
   void visit() override { ++visits; }
+  platform::Reservation keep(std::size_t bytes) override { return pool().take(bytes); }
+  void take(std::size_t bytes) override {
+    if (pool().used_bytes() > 0) throw std::logic_error("a message sorts while it holds memory");
+    Meter::take(bytes);
+  }
 
   std::size_t visits = 0;
 
  private:
+  static platform::MemoryPool& pool() {
+    thread_local const auto of_thread = platform::MemoryPool::make(0);
+    return *of_thread;
+  }
+
   std::size_t room_;
 };
 

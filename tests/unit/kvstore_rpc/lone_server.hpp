@@ -64,6 +64,10 @@ class Asked final : public Call {
 
   void read_on() {
     is_stalled = false;
+    read_and_stall();
+  }
+  /// Reads only the pieces that have come so far.
+  void read_and_stall() {
     unread.clear();
     set_writable();
   }

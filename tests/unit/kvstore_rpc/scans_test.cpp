@@ -93,6 +93,78 @@ TEST_CASE("Sorted lists take turns with their memory, and none is dropped", "[kv
   }
 }
 
+TEST_CASE("Sorted lists that share the memory all end, however often their view is replaced",
+          "[kvstore][rpc]") {
+  const bool is_by_compaction = GENERATE(false, true);
+  LoneServer server(kLittleMemory);
+  put_many(server, 5000, 500);
+  RangeRequest descending = range_of("k", "l");
+  descending.set_sort_order(RangeRequest::DESCEND);
+  const auto expected = shown(server.machine.read(descending).value());
+  Readers& readers = server.context().readers;
+  std::vector<std::shared_ptr<Asked<RangeResponse>>> lists(3);
+  std::vector<std::shared_ptr<Asked<TxnResponse>>> transactions(3);
+  for (auto& each : lists)
+    (each = server.ask<RangeResponse>("/etcdserverpb.KV/Range", descending))->is_stalled = true;
+  for (auto& each : transactions) {
+    each = server.ask<TxnResponse>("/etcdserverpb.KV/Txn", Txn().then(descending).request());
+    each->is_stalled = true;
+  }
+
+  std::chrono::steady_clock::time_point now;
+  std::int64_t compacted = 1;
+  const auto replace_views = [&] {
+    must(server.machine.put("other", ""));
+    if (is_by_compaction) must(server.machine.compact(++compacted));
+    for (int tick = 0; tick < (is_by_compaction ? 1 : 16); ++tick)
+      (*server.machine).kept_views().tick(now += std::chrono::seconds(2), [] { return false; });
+  };
+  const auto rests = [](const auto& each) { return each->status || !each->unread.empty(); };
+  const auto has_ended = [](const auto& each) { return each->status.has_value(); };
+  const auto count = [&](const auto& holds) {
+    return static_cast<std::size_t>(std::ranges::count_if(lists, holds) +
+                                    std::ranges::count_if(transactions, holds));
+  };
+  const auto read_some = [](const auto& each) { each->read_and_stall(); };
+  while (count(has_ended) < 6) {
+    // A deadlock ends here: all that have not ended wait for memory, and no client can read.
+    server.run_until([&] {
+      return count(rests) + readers.whole_memory().waiting() >= 6 &&
+             (count(rests) > count(has_ended) || count(has_ended) == 6);
+    });
+    replace_views();
+    std::ranges::for_each(lists, read_some);
+    std::ranges::for_each(transactions, read_some);
+  }
+
+  for (const auto& each : lists)
+    CHECK((shown(server.wait_for(each)) == expected));
+  for (const auto& each : transactions)
+    CHECK((shown(server.wait_for(each).responses(0).response_range()) == expected));
+  server.run_until([&] { return readers.whole_memory().used_bytes() == 0; });
+}
+
+TEST_CASE("A scan that would wait for memory while it holds some fails instead", "[kvstore][rpc]") {
+  struct Stubborn final : ScanCache {
+    [[nodiscard]] std::size_t cached_bytes() const override { return held->bytes(); }
+    void on_contention() override {}
+    platform::Reservation held;
+  };
+  boost::asio::io_context io;
+  const auto work = boost::asio::make_work_guard(io);
+  LoneServer server(kLittleMemory);
+  const auto cache = std::make_shared<Stubborn>();
+  cache->held = server.context().readers.whole_memory().take(kLittleMemory.whole_bytes);
+  const auto asked =
+      std::make_shared<Asked<RangeResponse>>(io.get_executor(), ClientInfo{"a client"});
+  const auto read = [](Meter& meter, Readers::Kind) { meter.take(2 * kLookupBytes); };
+
+  start_scan(server.context(), {.call = asked, .read = read, .cache = cache});
+  io.run_one_for(std::chrono::minutes(1));
+
+  CHECK_THAT(asked->status.value().text, Catch::Contains("while it holds 2097152 bytes"));
+}
+
 TEST_CASE("A list that waits for memory ends when its client leaves", "[kvstore][rpc]") {
   LoneServer server(kLittleMemory);
   put_many(server, 1000, 500);

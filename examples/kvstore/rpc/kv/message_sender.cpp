@@ -18,7 +18,7 @@ constexpr std::size_t kHandedOverBytes = std::size_t{128} << 10;
 
 /// The pending scan or Call::when_writable() keeps it alive. Owner: the call's thread, and a reader
 /// while is_reading_.
-class MessageSender : public std::enable_shared_from_this<MessageSender> {
+class MessageSender final : public ScanCache, public std::enable_shared_from_this<MessageSender> {
  public:
   MessageSender(const ServiceContext& context, Scan first, Sending sending)
       : context_(context), scan_(std::move(first)), sending_(std::move(sending)) {}
@@ -26,10 +26,21 @@ class MessageSender : public std::enable_shared_from_this<MessageSender> {
   void read() {
     is_reading_ = true;
     Scan scan = scan_;
+    scan.cache = weak_from_this();
     scan.read = [self = shared_from_this()](Meter& meter, Readers::Kind kind) {
       self->make_pass(meter, kind);
     };
     start_scan(context_, std::move(scan));
+  }
+
+  [[nodiscard]] std::size_t cached_bytes() const override {
+    return message_.cached_bytes() + rehearsal_.cached_bytes();
+  }
+
+  /// The sorted keys can be read again. A sender therefore gives them up when others wait for the
+  /// memory, and takes its place behind them.
+  void on_contention() override {
+    if (!is_reading_) current().forget();
   }
 
  private:
@@ -53,7 +64,6 @@ class MessageSender : public std::enable_shared_from_this<MessageSender> {
     if (const auto oldest = message_.oldest_revision(); oldest && sending_.view == nullptr)
       sending_.view = context_.state_machine.kept_views().keep(view, *oldest);
     if (is_new && !message_.has_successor) free_request();
-    count_cache();
     scan_.kind = is_new ? std::min(kind, Readers::Kind::page) : kind;
     scan_.hash = 0;
     scan_.is_accepted = true;
@@ -86,23 +96,6 @@ class MessageSender : public std::enable_shared_from_this<MessageSender> {
     scan_.key = key_ = scan_.key.substr(0, named_bytes);
     scan_.range_end = range_end_ = scan_.range_end.substr(0, named_bytes);
     sending_.source = nullptr;
-  }
-
-  /// The sorted keys can be read again. A sender therefore gives them up when others wait for the
-  /// memory, and takes its place behind them.
-  void count_cache() {
-    const std::size_t bytes = current().cached_bytes();
-    if (bytes == 0) return cache_.reset();
-    if (cache_ != nullptr) return cache_->resize(bytes);
-    platform::MemoryPool& pool = context_.readers.whole_memory();
-    cache_ = bytes > kLookupBytes ? pool.take(bytes) : pool.try_take(bytes);
-    if (cache_ == nullptr) return current().forget();
-    cache_->on_contention([weak = weak_from_this()] {
-      const auto self = weak.lock();
-      if (self == nullptr || self->is_reading_) return;
-      self->current().forget();
-      self->cache_.reset();
-    });
   }
 
   void begin_message() {
@@ -141,7 +134,6 @@ class MessageSender : public std::enable_shared_from_this<MessageSender> {
   std::string key_;  // for scan_, once the request is gone
   std::string range_end_;
   Sending sending_;
-  platform::Reservation cache_;  // for message_.cached_bytes()
   StreamedMessage message_;
   StreamedMessage rehearsal_;
   Call::TextCounter count_text_;  // is set until the rehearsal has ended

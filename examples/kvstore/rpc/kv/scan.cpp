@@ -88,6 +88,16 @@ class ScanMeter final : public Meter {
     return pool_.limit_bytes() / 8 * 3;
   }
 
+  /// More than a lookup's memory has been granted to this scan, and only changes its owner.
+  platform::Reservation keep(std::size_t bytes) override {
+    auto held = bytes > kLookupBytes ? pool_.take(bytes) : pool_.try_take(bytes);
+    if (held == nullptr) return nullptr;
+    held->on_contention([weak = scan_.cache] {
+      if (const auto cache = weak.lock()) cache->on_contention();
+    });
+    return held;
+  }
+
   void take(std::size_t more) override {
     Meter::take(more);
     cost_.bytes = std::max(cost_.bytes, bytes());
@@ -156,6 +166,16 @@ std::optional<ScanEnded> attempt_scan(const ServiceContext& context,
 void queue_scan(const ServiceContext& context, Scan scan, platform::Reservation whole);
 
 void await_memory(const ServiceContext& context, const Scan& scan, std::size_t bytes) {
+  // Two scans that each held a part of the pool could wait for each other for ever. The end of the
+  // call frees its part, so the member can go on.
+  if (const auto cache = scan.cache.lock(); cache != nullptr && cache->cached_bytes() > 0) {
+    return answer(
+        scan.call,
+        Status{StatusCode::internal,
+               "kvstore: invariant violated: a response waits for memory while it holds " +
+                   std::to_string(cache->cached_bytes()) +
+                   " bytes; repeat the request, and report this as a bug"});
+  }
   context.readers.whole_memory().async_take(
       bytes,
       [&context, scan](platform::Reservation granted) {

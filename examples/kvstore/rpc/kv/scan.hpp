@@ -12,6 +12,22 @@
 
 namespace kvstore {
 
+/// What a call keeps of Readers::whole_memory() from one of its scans to the next.
+class ScanCache {
+ public:
+  ScanCache() = default;
+  ScanCache(const ScanCache&) = delete;
+  ScanCache& operator=(const ScanCache&) = delete;
+  ScanCache(ScanCache&&) = delete;
+  ScanCache& operator=(ScanCache&&) = delete;
+  virtual ~ScanCache() = default;
+
+  /// It must be 0 whenever the scan needs more memory. Threads: that of the scan.
+  [[nodiscard]] virtual std::size_t cached_bytes() const = 0;
+  /// Is called while others wait for the memory. Threads: that of the call.
+  virtual void on_contention() = 0;
+};
+
 /// A read begins as the cheapest kind of Readers. If it outgrows that, its meter throws, and it
 /// begins again as the next kind. A request that was expensive the last time skips these attempts.
 /// It also begins again after it has waited for Readers::whole_memory(). A long read ends if its
@@ -27,6 +43,7 @@ struct Scan {
   std::string_view key = {};
   std::string_view range_end = {};
   bool is_accepted = false;  ///< The call is under way, so a full queue does not refuse the read.
+  std::weak_ptr<ScanCache> cache = {};
 };
 
 /// The memory that a lookup may take without asking.
