@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Generated clients of all kinds and speeds get the same answers from a member with a memory limit as from one without."""
+import argparse
 import base64
 import contextlib
 import dataclasses
@@ -24,6 +25,10 @@ from harness.seeds import SEED
 LIMIT_MIB = 128
 CLIENTS = 120
 LAST_KEY = b"/hot/~"  # Its event ends each watch.
+PARSER = argparse.ArgumentParser(add_help=False)
+PARSER.add_argument("--stall-seconds", type=float, default=0,
+                    help="the stalled clients wait this much longer; above 30, the member replaces the views of their responses")
+STALL_SECONDS = PARSER.parse_known_args()[0].stall_seconds
 
 
 @dataclasses.dataclass(frozen=True)
@@ -116,6 +121,7 @@ def serve_clients(cluster: Cluster, limit_bytes: int) -> tuple[list[Client], lis
             write_events(member)
             for answer in reading.values():
                 answer.result()
+            time.sleep(STALL_SECONDS if limit_bytes > 0 else 0)
         finally:
             others_are_done.set()
         digests = [(answers | reading)[number].result() for number in range(CLIENTS)]
@@ -140,4 +146,4 @@ def clients_of_all_kinds_and_speeds(cluster: Cluster) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(run(with_members(1)(clients_of_all_kinds_and_speeds), __doc__, "mixed_clients.data"))
+    sys.exit(run(with_members(1)(clients_of_all_kinds_and_speeds), __doc__, "mixed_clients.data", parents=[PARSER]))
