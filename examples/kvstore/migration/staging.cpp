@@ -38,7 +38,6 @@ Result<std::unique_ptr<raftkit::StateMachine>> open_staged_store(
   options.directory = home.directory;
   options.disk = home.disk;
   options.log = log;
-  options.quota_bytes = 0;
   auto opened = KvStateMachine::open(options);
   if (!opened) return std::move(opened).error();
   return std::unique_ptr<raftkit::StateMachine>(*std::move(opened));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <limits>
 #include <span>
 
 #include <boost/asio/post.hpp>
@@ -20,6 +21,7 @@ namespace {
 
 constexpr std::size_t kMaxNameBytes = 64;
 constexpr std::size_t kReplacementBatchBytes = std::size_t{1} << 20;
+constexpr std::uint64_t kAnySize = std::numeric_limits<std::uint64_t>::max();
 constexpr const char* kCurrentFile = "current";
 const std::string kDatabasePrefix = "db-";
 
@@ -195,7 +197,7 @@ Result<void> Store::open_current() {
   }
   const auto position = read_position(**database, options_.newest_level);
   if (!position) return position.error();
-  return use(*database, *position);
+  return use(*database, *position, options_.quota_bytes.value_or(kAnySize));
 }
 
 Result<void> Store::open_placeholder() {
@@ -221,7 +223,7 @@ Result<void> Store::open_placeholder() {
   (*database)->on_close([&disk = disk_, directory] { (void)disk.remove_tree(directory); });
   if (auto written = write_first_records(**database); !written) return written;
   const auto position = read_position(**database, options_.newest_level);
-  return position ? use(*database, *position) : position.error();
+  return position ? use(*database, *position, kAnySize) : position.error();
 }
 
 Result<void> Store::make_current(const std::string& name) {
@@ -229,24 +231,13 @@ Result<void> Store::make_current(const std::string& name) {
       disk_, path(kCurrentFile), std::as_bytes(std::span(name)));
 }
 
-Result<void> Store::use(std::shared_ptr<Database> database, View::Position position) {
-  const auto stored_sums = database->get(kQuotaKey, nullptr);
-  if (!stored_sums) return stored_sums.error();
-  position.sums = decode_quota_sums(stored_sums->value_or("")).value_or(QuotaSums());
-  if (position.sums.revision != position.revision && options_.quota_bytes) {
-    const auto sums = recount_quota_sums(View(database, position), *options_.quota_bytes);
+Result<void> Store::use(std::shared_ptr<Database> database,
+                        View::Position position,
+                        std::uint64_t quota_bytes) {
+  if (options_.quota_bytes) {
+    const auto sums = open_quota_sums(View(database, position), quota_bytes);
     if (!sums) return sums.error();
     position.sums = *sums;
-  }
-  if (const std::uint64_t quota = options_.quota_bytes.value_or(0); quota > 0) {
-    std::uint64_t& least = position.sums.least_quota_bytes;
-    if (least <= quota || count_for_quota(View(database, position)) <= quota / 4) least = 0;
-    if (least > 0)
-      options_.log->log(raftkit::LogLevel::warn,
-                        "quota_extended",
-                        "the store comes from an older release or a backup, and needs more than "
-                        "--quota-backend-bytes; raise that option to the quota in force",
-                        {{"quota", std::to_string(least)}});
   }
   auto key_counts = KeyCounts::load(*database, position.revision, options_.step_bytes);
   if (!key_counts) return std::move(key_counts).error();
@@ -572,7 +563,8 @@ Result<void> Store::Replacement::commit(std::uint64_t applied) {
   });
   store_.name_ = name_;
   if (std::exchange(store_.options_.is_placeholder, false)) store_.remove_leftovers(name_);
-  return store_.use(std::move(database_), *position);
+  // Only a start can be refused. A running member must take the state of its cluster.
+  return store_.use(std::move(database_), *position, kAnySize);
 }
 
 }  // namespace kvstore::mvcc

@@ -49,8 +49,8 @@ struct StoreOptions {
   /// Opens an empty, temporary store beside a damaged one. That one stays until a Replacement
   /// commits.
   bool is_placeholder = false;
-  /// A tool that only reads leaves this empty, and saves the scan for a store's first QuotaSums. A
-  /// restore, which knows no quota, gives 0.
+  /// For open_quota_sums(). A tool leaves it empty, and the member's first start then counts the
+  /// store that the tool has made.
   std::optional<std::uint64_t> quota_bytes = {};
 };
 
@@ -64,7 +64,7 @@ class Store {
   };
 
   /// Opens what is there, or makes an empty store. Errors: io_error · out_of_space · corrupt_data ·
-  /// not_supported (written by a newer release).
+  /// not_supported (written by a newer release) · invalid_option (the quota is too small).
   [[nodiscard]] static raftkit::Result<std::unique_ptr<Store>> open(const StoreOptions& options);
 
   Store(const Store&) = delete;
@@ -167,7 +167,8 @@ class Store {
   [[nodiscard]] raftkit::Result<void> make_current(const std::string& name);
   void remove_leftovers(const std::string& current);
   [[nodiscard]] raftkit::Result<void> use(std::shared_ptr<Database> database,
-                                          View::Position position);
+                                          View::Position position,
+                                          std::uint64_t quota_bytes);
   /// Fails if a writer was given up, whose changes a commit in the background would store in part.
   /// The caller holds write_mutex_.
   [[nodiscard]] raftkit::Result<void> check_no_failed_writer() const;

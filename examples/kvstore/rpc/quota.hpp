@@ -1,11 +1,9 @@
 // The storage quota (--quota-backend-bytes).
 #pragma once
 
-#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <limits>
 #include <mutex>
 #include <vector>
@@ -20,9 +18,7 @@ class Quota {
  public:
   static constexpr std::uint64_t kNone = std::numeric_limits<std::uint64_t>::max();
 
-  /// `least_bytes` returns mvcc::QuotaSums::least_quota_bytes, which a snapshot can change.
-  explicit Quota(std::uint64_t most_bytes = kNone, std::function<std::uint64_t()> least_bytes = {})
-      : most_bytes_(most_bytes), least_bytes_(std::move(least_bytes)) {}
+  explicit Quota(std::uint64_t most_bytes = kNone) : most_bytes_(most_bytes) {}
 
   /// Returns false if the store must be measured first.
   [[nodiscard]] bool admits(std::size_t bytes) {
@@ -32,18 +28,15 @@ class Quota {
   }
   /// Records that the store now uses `used_bytes`. Returns false if `bytes` more do not fit.
   [[nodiscard]] bool admits(std::size_t bytes, std::uint64_t used_bytes) {
-    const std::uint64_t most = most_bytes();
-    const bool fits = used_bytes + bytes < most;
-    const std::uint64_t left = fits ? most - used_bytes - bytes : 0;
+    const bool fits = used_bytes + bytes < most_bytes_;
+    const std::uint64_t left = fits ? most_bytes_ - used_bytes - bytes : 0;
     allowance_ = static_cast<std::int64_t>(left / kParts);
     if (fits) is_full_ = false;
     return fits;
   }
   /// Returns true on the first call since the store last had space.
   [[nodiscard]] bool is_newly_full() { return !is_full_.exchange(true); }
-  [[nodiscard]] std::uint64_t most_bytes() const {
-    return std::max(most_bytes_, least_bytes_ ? least_bytes_() : 0);
-  }
+  [[nodiscard]] std::uint64_t most_bytes() const { return most_bytes_; }
 
   /// The IDs of the members whose full disks keep this member from taking puts. DiskGuard sets
   /// them.
@@ -60,7 +53,6 @@ class Quota {
   static constexpr std::uint64_t kParts = 8;
 
   const std::uint64_t most_bytes_;
-  const std::function<std::uint64_t()> least_bytes_;
   std::atomic<bool> is_full_ = false;
   // Bytes that may be written before the next measurement.
   std::atomic<std::int64_t> allowance_ = 0;

@@ -234,10 +234,7 @@ class Server {
     context.tokens = std::make_shared<auth::Tokens>(options_.tokens);
     context.bcrypt_cost = static_cast<int>(options_.bcrypt_cost);
     context.auth_warnings = auth_warnings(options_);
-    context.quota =
-        std::make_shared<Quota>(quota_bytes(options_), [&store = context.state_machine] {
-          return store.view()->position().sums.least_quota_bytes;
-        });
+    context.quota = std::make_shared<Quota>(quota_bytes(options_));
     context.election_timeout = election_timeout();
     context.repairs_damage = options_.member.max_repairs > 0;
     SnapshotScratch scratch = {instance_->data_directory() + "/member/backup.tmp", disk_.get()};

@@ -23,10 +23,6 @@ std::uint64_t in_use(Machine& machine) {
   return (*machine).sizes().in_use_bytes;
 }
 
-std::uint64_t least_quota(const Machine& machine) {
-  return machine.view()->position().sums.least_quota_bytes;
-}
-
 /// Returns the count by its definition, for the history from `first` on.
 std::uint64_t versions_bytes(const Machine& machine, std::int64_t first) {
   const auto view = machine.view();
@@ -81,6 +77,20 @@ void upgrade(Machine& machine, std::uint64_t quota_bytes) {
   machine.reopen();
 }
 
+/// Leaves the store as 0.7.0 does after it has extended the quota to `bytes`.
+void store_extension(Machine& machine, std::uint64_t bytes) {
+  const std::string sums =
+      encode(machine.view()->position().sums).substr(0, 3 * mvcc::kNumberBytes);
+  leveldb::WriteBatch batch;
+  batch.Put(mvcc::slice(mvcc::kQuotaKey), sums + mvcc::encode_number(bytes));
+  must(machine.view()->database().write(batch, mvcc::Database::Durability::synced));
+}
+
+void start_with(Machine& machine, std::uint64_t quota_bytes) {
+  machine.set_quota_bytes(quota_bytes);
+  machine.reopen();
+}
+
 }  // namespace
 
 TEST_CASE("Members that have applied the same log count the same", "[kvstore][quota]") {
@@ -123,7 +133,6 @@ TEST_CASE("The sums of an older release's store are found by a scan", "[kvstore]
   compact_all(machine);
   compact_all(never_older);
   CHECK(in_use(machine) == in_use(never_older));
-  CHECK(least_quota(machine) == 0);
 }
 
 TEST_CASE("An empty store has a size, and a compaction frees the history at once",
@@ -139,43 +148,68 @@ TEST_CASE("An empty store has a size, and a compaction frees the history at once
   CHECK(in_use(machine) == kEmptyBytes);
 }
 
-TEST_CASE("A store that was within its quota before the upgrade is so afterwards",
+TEST_CASE("After an upgrade, every start is refused until the quota covers the store",
           "[kvstore][quota]") {
-  constexpr std::uint64_t quota = 500'000;
-  Machine machine = machine_with_value_files();
-  put_zeros(machine, 0, 2000);
-  must(defragment_now(machine));
-  REQUIRE(machine.view()->used_bytes() < quota);
-
-  upgrade(machine, quota);
-  Machine newcomer;
-  newcomer.set_quota_bytes(quota);
-  newcomer.reopen();
-  must(newcomer.restore(machine.capture(), machine.applied()));
-
-  CHECK(in_use(machine) > 3 * quota);
-  CHECK(least_quota(machine) > in_use(machine) / 8 * 9);
-  CHECK(least_quota(machine) < 20 * quota);
-  CHECK(least_quota(newcomer) == least_quota(machine));
-}
-
-TEST_CASE("An extended quota ends at a start that no longer needs it", "[kvstore][quota]") {
   Machine machine = machine_with_value_files();
   put_zeros(machine, 0, 1000);
-  upgrade(machine, 500'000);
-  must(machine.put("k", "v"));
-  machine.reopen();
-  REQUIRE(least_quota(machine) > 0);
+  const std::uint64_t bytes = in_use(machine);
+  const auto names_the_value = Catch::Contains("counts " + std::to_string(bytes) +
+                                               " bytes: set --quota-backend-bytes=2097152 ");
 
+  CHECK_THROWS_WITH(upgrade(machine, 500'000), names_the_value);
+  CHECK_THROWS_WITH(machine.reopen(), names_the_value);
+  CHECK_THROWS_WITH(machine.lose_power(Catch::rngSeed(), raftkit::testing::Survivors::none),
+                    names_the_value);
+  CHECK_THROWS_WITH(start_with(machine, bytes - 1), names_the_value);
+
+  start_with(machine, bytes);
+  CHECK(in_use(machine) == bytes);
+}
+
+TEST_CASE("Every start is refused until the quota covers the extension of 0.7.0",
+          "[kvstore][quota]") {
+  Machine machine = machine_with_value_files();
+  put_zeros(machine, 0, 10);
+  store_extension(machine, 7'000'000);
+
+  for (const std::uint64_t quota : {500'000U, 500'000U, 6'999'999U})
+    CHECK_THROWS_WITH(start_with(machine, quota),
+                      Catch::Contains("set --quota-backend-bytes=7000000 "));
+
+  start_with(machine, 7'000'000);
+  CHECK(in_use(machine) == exact_count(machine));
+}
+
+TEST_CASE("A store that has started once starts with any quota", "[kvstore][quota]") {
+  Machine machine = machine_with_value_files();
+  put_zeros(machine, 0, 100);
   if (GENERATE(false, true)) {
-    machine.set_quota_bytes(least_quota(machine));
+    upgrade(machine, 7'000'000);
   } else {
-    must(machine.erase("0", ":"));
-    compact_all(machine);
+    store_extension(machine, 7'000'000);
+    start_with(machine, 7'000'000);
   }
-  machine.reopen();
 
-  CHECK(least_quota(machine) == 0);
+  start_with(machine, 1000);
+
+  CHECK(in_use(machine) == exact_count(machine));
+}
+
+TEST_CASE("A snapshot with an extension is installed, and refuses no later start",
+          "[kvstore][quota]") {
+  Machine sender = machine_with_value_files();
+  put_zeros(sender, 0, 100);
+  store_extension(sender, 7'000'000);
+  must(defragment_now(sender));  // It renews the view, which the snapshot shows.
+  const auto snapshot = sender.capture();
+  REQUIRE(snapshot.find(mvcc::encode_number(7'000'000)) != std::string::npos);
+  Machine receiver;
+  start_with(receiver, 1000);
+
+  must(receiver.restore(snapshot, sender.applied()));
+  receiver.reopen();
+
+  CHECK(in_use(receiver) == in_use(sender));
 }
 
 }  // namespace kvstore::test::quota_test

@@ -17,7 +17,7 @@ namespace kvstore::mvcc {
 struct BlockPlace {
   std::int64_t last_revision = 0;
   ValueRef ref;
-  /// Its part of View::used_bytes(), and at least 1. The quota of 0.6.0 counts this.
+  /// Its part of View::used_bytes(), and at least 1.
   std::uint64_t counted_bytes = 0;
 };
 

@@ -1,6 +1,7 @@
 #include "mvcc/history/quota_sums.hpp"
 
 #include <algorithm>
+#include <string_view>
 #include <vector>
 
 #include "mvcc/records.hpp"
@@ -65,6 +66,32 @@ class Recount {
           static_cast<std::size_t>((view_.revision() - first_) / width_ + 1));
 };
 
+/// Adds the marks to `batch`, in place of those that the store has.
+QuotaSums recount(const View& view, leveldb::WriteBatch& batch) {
+  Recount versions(view);
+  const auto records = view.raw();
+  for (records->SeekToFirst(); records->Valid(); records->Next()) {
+    const std::string_view key = mvcc::view(records->key());
+    versions.add(key, mvcc::view(records->value()));
+    if (key.starts_with(kQuotaTable)) batch.Delete(records->key());
+    if (!key.starts_with(kBlockTable)) continue;
+    const auto block = view.expand_block(key, mvcc::view(records->value()));
+    if (!block) continue;
+    for (const auto& [its_key, its_record] : *block)
+      versions.add(its_key, its_record);
+  }
+  return versions.finish(batch);
+}
+
+raftkit::Error too_small(std::uint64_t quota_bytes,
+                         const std::string& why,
+                         std::uint64_t enough_bytes) {
+  return {raftkit::Errc::invalid_option,
+          "the quota of " + std::to_string(quota_bytes) + " bytes is too small, because " + why +
+              ": set --quota-backend-bytes=" + std::to_string(enough_bytes) +
+              " or more, and use the same value on all members"};
+}
+
 }  // namespace
 
 void QuotaSums::add_revision(std::uint64_t written,
@@ -82,15 +109,7 @@ void QuotaSums::add_revision(std::uint64_t written,
 std::string encode(const QuotaSums& sums) {
   return encode_number(static_cast<std::uint64_t>(sums.revision)) +
          encode_number(sums.written_bytes) + encode_number(sums.ended_bytes) +
-         encode_number(sums.least_quota_bytes);
-}
-
-std::optional<QuotaSums> decode_quota_sums(std::string_view bytes) {
-  if (bytes.size() < 4 * kNumberBytes) return std::nullopt;
-  const auto number = [&](std::size_t at) {
-    return decode_number(bytes.substr(at * kNumberBytes, kNumberBytes)).value_or(0);
-  };
-  return QuotaSums{static_cast<std::int64_t>(number(0)), number(1), number(2), number(3)};
+         encode_number(0);  // Release 0.7.0 reads its extended quota here.
 }
 
 std::uint64_t count_for_quota(const View& view) {
@@ -104,29 +123,31 @@ std::uint64_t count_for_quota(const View& view) {
   return sums.written_bytes - std::min(freed, sums.written_bytes) + bytes_besides_versions(view);
 }
 
-raftkit::Result<QuotaSums> recount_quota_sums(const View& view, std::uint64_t quota_bytes) {
-  Recount versions(view);
+raftkit::Result<QuotaSums> open_quota_sums(const View& view, std::uint64_t quota_bytes) {
+  const auto stored = view.database().get(kQuotaKey, nullptr);
+  if (!stored) return stored.error();
+  const std::string record = stored->value_or("");
+  const bool has_record = record.size() >= 4 * kNumberBytes;
+  const auto number = [&](std::size_t at) {
+    return decode_number(record.substr(at * kNumberBytes, kNumberBytes)).value_or(0);
+  };
+  QuotaSums sums;
+  if (has_record) sums = {static_cast<std::int64_t>(number(0)), number(1), number(2)};
   leveldb::WriteBatch batch;
-  const auto records = view.raw();
-  for (records->SeekToFirst(); records->Valid(); records->Next()) {
-    const std::string_view key = mvcc::view(records->key());
-    versions.add(key, mvcc::view(records->value()));
-    if (key.starts_with(kQuotaTable)) batch.Delete(records->key());
-    if (!key.starts_with(kBlockTable)) continue;
-    const auto block = view.expand_block(key, mvcc::view(records->value()));
-    if (!block) continue;
-    for (const auto& [its_key, its_record] : *block)
-      versions.add(its_key, its_record);
+  if (sums.revision != view.revision()) {
+    sums = recount(view, batch);
+    // The advice leaves room, so that the first put does not raise NOSPACE.
+    if (const std::uint64_t bytes = sums.written_bytes + bytes_besides_versions(view);
+        bytes > quota_bytes)
+      return too_small(quota_bytes,
+                       "the store comes from an older release or a backup, and counts " +
+                           std::to_string(bytes) + " bytes",
+                       (((bytes + bytes / 4) >> 20) + 1) << 20);
+  } else if (const std::uint64_t extended = has_record ? number(3) : 0; extended > quota_bytes) {
+    return too_small(quota_bytes, "kvstore 0.7.0 has extended it for this store", extended);
+  } else if (extended == 0) {
+    return sums;
   }
-  QuotaSums sums = versions.finish(batch);
-  // The store keeps the share of its quota that was free, and at least a ninth.
-  constexpr double most_filled = 8.0 / 9;
-  const double filled =
-      static_cast<double>(view.used_bytes() + 1) / (static_cast<double>(quota_bytes) + 1);
-  if (const std::uint64_t bytes = sums.written_bytes + bytes_besides_versions(view);
-      bytes > quota_bytes / 4)
-    sums.least_quota_bytes =
-        static_cast<std::uint64_t>(static_cast<double>(bytes) / std::min(filled, most_filled));
   batch.Put(slice(kQuotaKey), encode(sums));
   if (auto written = view.database().write(batch, Database::Durability::staged); !written)
     return written.error();

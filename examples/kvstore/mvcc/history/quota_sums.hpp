@@ -2,9 +2,7 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
-#include <string_view>
 
 #include <leveldb/write_batch.h>
 
@@ -25,22 +23,20 @@ struct QuotaSums {
   std::int64_t revision = 1;
   std::uint64_t written_bytes = 0;  ///< of all versions
   std::uint64_t ended_bytes = 0;    ///< of those that were replaced or deleted
-  /// The quota is at least this. An older release counted the size on the disk, so the store that
-  /// it leaves can be too large for the new count.
-  std::uint64_t least_quota_bytes = 0;
 
   /// Adds the next revision, and perhaps its mark to `batch`.
   void add_revision(std::uint64_t written, std::uint64_t ended, leveldb::WriteBatch& batch);
 };
 
 [[nodiscard]] std::string encode(const QuotaSums& sums);
-[[nodiscard]] std::optional<QuotaSums> decode_quota_sums(std::string_view bytes);
 
 /// Returns the size of the leases, and of the versions that are not compacted.
 [[nodiscard]] std::uint64_t count_for_quota(const View& view);
-/// Reads the whole store to find its sums, and stores them with their marks. It leaves out what is
-/// damaged. Errors: io_error.
-[[nodiscard]] raftkit::Result<QuotaSums> recount_quota_sums(const View& view,
-                                                            std::uint64_t quota_bytes);
+/// Returns the sums of a store that is being opened. A store from an older release or a backup has
+/// none. It is read whole, except what is damaged, and gets its sums and marks. Such a store must
+/// fit into `quota_bytes`, and so must a quota that 0.7.0 has extended. A refusal changes nothing,
+/// and a store that has passed once passes with any quota. Errors: invalid_option · io_error.
+[[nodiscard]] raftkit::Result<QuotaSums> open_quota_sums(const View& view,
+                                                         std::uint64_t quota_bytes);
 
 }  // namespace kvstore::mvcc
