@@ -114,7 +114,7 @@
 
 # etcd version that this member reports in /version, in Status and in its metrics. Set it for
 # clients that require a particular version. It does not change the member's behaviour.
-#reported-version: "3.5.24"
+#reported-version: "3.5.30"
 
 # --- Clustering
 

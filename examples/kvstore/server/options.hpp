@@ -17,7 +17,7 @@ namespace kvstore {
 
 /// The version of etcd whose API kvstore serves. kubeadm refuses an older one, and kube-apiserver
 /// turns features off.
-inline constexpr const char* kVersion = "3.5.24";
+inline constexpr const char* kVersion = "3.5.30";
 
 inline constexpr std::int64_t kDefaultQuotaBytes = std::int64_t{2} << 30;
 

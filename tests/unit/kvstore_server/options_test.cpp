@@ -166,7 +166,7 @@ TEST_CASE("The reported version is three numbers", "[kvstore][options]") {
   CHECK(server.refusal_of({"--reported-version=3.6.11"}).empty());
   CHECK(server.options.reported_version == "3.6.11");
   CHECK(server.refusal_of({"--reported-version=3.6"}) ==
-        "--reported-version=3.6: must be three numbers, such as 3.5.24");
+        "--reported-version=3.6: must be three numbers, such as 3.5.30");
 }
 
 TEST_CASE("A client URL that is given twice is listened on once", "[kvstore][options]") {
