@@ -92,7 +92,7 @@ kvstore_layer(server
 # The part of kvstore_server that starts the member and maintains it.
 add_library(kvstore_upkeep OBJECT
   maintenance/auto_compaction.cpp maintenance/compaction_plan.cpp maintenance/corruption_check.cpp maintenance/feature_level.cpp
-  maintenance/hash_exchange.cpp maintenance/hash_kv.cpp maintenance/hash_page.cpp maintenance/maintenance_service.cpp
+  maintenance/hash_exchange.cpp maintenance/hash_kv.cpp maintenance/maintenance_service.cpp
   maintenance/quarantine.cpp maintenance/snapshot_service.cpp maintenance/disk_guard.cpp maintenance/disk_reserve.cpp
   maintenance/peer_version.cpp maintenance/snapshot_transfer.cpp process/descriptors.cpp process/process_exit.cpp
   process/protobuf_log.cpp process/socket_file.cpp process/private_directory.cpp server/auth_options.cpp server/client_ports.cpp

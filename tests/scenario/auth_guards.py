@@ -81,7 +81,6 @@ def only_probes_and_metrics_need_no_identity(auth):
             continue
         for path in ("/health", "/health?serializable=true", "/livez", "/readyz", "/version", "/metrics"):
             expect_equal(f"{path} {client}", client.get(path)[0], 200)
-        expect_equal(f"/members/hashkv {client}", client.get("/members/hashkv?revision=1")[0], 403)
 
 
 def certificate_is_an_identity_only_for_a_grpc_call_without_a_token(auth):

@@ -124,11 +124,10 @@ Result<void> ClientPorts::make_certificate(const std::string& data_directory) {
 void ClientPorts::start(const Methods& methods, Readers& readers, Pages pages) {
   clients_ = std::make_unique<http2::Connections>(io_, methods);
   gateway_ = std::make_unique<JsonGateway>(io_.get_executor(), methods, readers);
-  metrics_site_.pages = pages.monitoring;
+  metrics_site_.pages = pages;
   for (HttpSite* site : {&site_, &metrics_site_, &empty_site_})
     site->request_memory = methods.request_memory();
-  site_.pages = std::move(pages.monitoring);
-  site_.pages.merge(pages.for_clients);
+  site_.pages = std::move(pages);
   site_.pages["/version"] = constant_page(
       {boost::beast::http::status::ok, kJsonType, version_json(options_.reported_version)});
   site_.access = HttpAccess(options_.host_whitelist, options_.origins);

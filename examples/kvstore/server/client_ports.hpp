@@ -26,11 +26,8 @@ namespace kvstore {
 /// Owner: the only thread that runs `io`.
 class ClientPorts {
  public:
-  /// HTTP endpoints by path.
-  struct Pages {
-    std::map<std::string, HttpPage> monitoring;   ///< on all ports
-    std::map<std::string, HttpPage> for_clients;  ///< not on --listen-metrics-urls
-  };
+  /// HTTP endpoints by path, which all ports serve.
+  using Pages = std::map<std::string, HttpPage>;
 
   /// All arguments must outlive this object.
   ClientPorts(boost::asio::io_context& io,

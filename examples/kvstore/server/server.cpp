@@ -13,7 +13,6 @@
 #include "maintenance/auto_compaction.hpp"
 #include "maintenance/corruption_check.hpp"
 #include "maintenance/hash_exchange.hpp"
-#include "maintenance/hash_page.hpp"
 #include "maintenance/peer_version.hpp"
 #include "metrics/member_metrics.hpp"
 #include "metrics/raft_metrics.hpp"
@@ -121,8 +120,7 @@ class Server {
     replica_ = make_replica(instance_->node());
     add_services();
     ClientPorts::Pages pages;
-    monitoring_->add_to(pages.monitoring);
-    pages.for_clients[kHashPath] = make_hash_page(services_->context());
+    monitoring_->add_to(pages);
     ports_.start(services_->methods(), *readers_, std::move(pages));
     subscription_ = instance_->node().subscribe(
         io_.get_executor(), [this](const raftkit::NodeStatus& status) { on_status(status); });

@@ -86,8 +86,8 @@ class WitnessServer {
     add_process_metrics(metrics_);
     add_identity_metrics(metrics_, *replica_, options_.reported_version);
     ClientPorts::Pages pages;
-    pages.monitoring["/metrics"] = make_metrics_page(metrics_, *readers_);
-    witness::add_probes(pages.monitoring, *replica_);
+    pages["/metrics"] = make_metrics_page(metrics_, *readers_);
+    witness::add_probes(pages, *replica_);
     return pages;
   }
 

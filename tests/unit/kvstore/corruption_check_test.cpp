@@ -9,7 +9,6 @@
 
 #include "machine.hpp"
 #include "maintenance/hash_exchange.hpp"
-#include "maintenance/hash_page.hpp"
 #include "rpc/alarms.hpp"
 #include "rpc/propose.hpp"
 #include "support/log_lines.hpp"
@@ -290,28 +289,6 @@ TEST_CASE("A member that cannot read its store raises an alarm", "[kvstore][corr
   cluster.heal();
   REQUIRE(cluster.compare());
   CHECK(cluster.alarms().empty());
-}
-
-TEST_CASE("A leader of the previous release is answered on a page", "[kvstore][corruption_check]") {
-  Cluster cluster;
-  cluster.put_everywhere("a", "1");
-  const HttpPage page = make_hash_page(cluster.context(2));
-  const auto get = [&](const std::string& query) {
-    std::promise<HttpAnswer> answer;
-    page(query, [&](HttpAnswer given) { answer.set_value(std::move(given)); });
-    return answer.get_future().get();
-  };
-
-  const HttpAnswer known = get("revision=2");
-  CHECK(static_cast<int>(known.status) == 200);
-  CHECK_THAT(known.body, Catch::Contains(R"("hash_revision":"2")"));
-  CHECK_THAT(known.body, Catch::Contains(R"("member_id":"2")"));
-  const HttpAnswer future = get("revision=3");
-  CHECK(static_cast<int>(future.status) == 200);
-  CHECK_THAT(future.body, !Catch::Contains("hash_revision"));
-  for (const char* malformed :
-       {"", "revision", "revision=", "revision=1x", "revision=99999999999999999999", "rev=1"})
-    CHECK(static_cast<int>(get(malformed).status) == 400);
 }
 
 TEST_CASE("Beside a witness, the alarm names one of two data members that cannot read its store",

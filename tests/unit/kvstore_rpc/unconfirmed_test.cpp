@@ -2,7 +2,6 @@
 #include <catch2/catch.hpp>
 
 #include "lone_server.hpp"
-#include "maintenance/hash_page.hpp"
 #include "proto/election.pb.h"
 #include "proto/lock.pb.h"
 #include "rpc/status.hpp"
@@ -78,11 +77,6 @@ TEST_CASE("No method answers from a state that the cluster has not confirmed", "
   server.expect_refusal<pb::MemberAddResponse>("/etcdserverpb.Cluster/MemberAdd", new_learner());
   server.expect_refusal<v3electionpb::LeaderResponse>("/v3electionpb.Election/Leader",
                                                       named<v3electionpb::LeaderRequest>());
-
-  const auto page = std::make_shared<std::promise<HttpAnswer>>();
-  make_hash_page(server.context())(
-      "revision=2", [page](HttpAnswer answer) { page->set_value(std::move(answer)); });
-  CHECK(page->get_future().get().status != boost::beast::http::status::ok);
 }
 
 TEST_CASE("No method repeats a write whose outcome is unknown, or hides that", "[kvstore][rpc]") {
