@@ -1,6 +1,7 @@
 #include "maintenance/corruption_check.hpp"
 
 #include <algorithm>
+#include <set>
 
 #include <boost/asio/post.hpp>
 
@@ -19,9 +20,6 @@ using raftkit::Member;
 using raftkit::Result;
 
 namespace {
-
-// When a compaction came in between, or after a read error, which may pass.
-constexpr std::chrono::minutes kSoon{1};
 
 mvcc::HashReport report_of(const HashKVResponse& hash) {
   mvcc::HashReport report;
@@ -62,18 +60,6 @@ struct CorruptionCheck::Round {
   Done done;
 };
 
-void CorruptionCheck::start(std::chrono::nanoseconds period) {
-  period_ = period;
-  // The first check is early, as raftkit's is, so that frequent restarts do not prevent it.
-  if (period_.count() > 0)
-    wait(std::min<std::chrono::nanoseconds>(period_ / 4, std::chrono::minutes(15)));
-}
-
-void CorruptionCheck::stop() {
-  period_ = {};
-  timer_.cancel();
-}
-
 /// Every member proposes the changes, because the leader may be the one that is suspended.
 void CorruptionCheck::on_status(const raftkit::NodeStatus& status) {
   if (!status.published || std::exchange(seen_, status.comparison) == status.comparison) return;
@@ -103,21 +89,7 @@ void CorruptionCheck::on_status(const raftkit::NodeStatus& status) {
   }
 }
 
-void CorruptionCheck::wait(std::chrono::nanoseconds delay) {
-  timer_.expires_after(delay);
-  timer_.async_wait([this](boost::system::error_code cancelled) {
-    if (cancelled || period_.count() == 0) return;
-    const raftkit::NodeStatus status = context_.replica.status();
-    if (status.leader != status.id || can_all_repair(*status.membership)) return wait(period_);
-    compare(mvcc::Hasher::Pace::gentle, [this](const Result<mvcc::Agreement>& agreement) {
-      if (period_.count() == 0) return;
-      const bool is_done = agreement && agreement->undecided.empty() && !has_met_read_error_;
-      wait(is_done ? period_ : std::min<std::chrono::nanoseconds>(period_, kSoon));
-    });
-  });
-}
-
-void CorruptionCheck::compare(mvcc::Hasher::Pace pace, Done done) {
+void CorruptionCheck::compare(Done done) {
   const auto round = std::make_shared<Round>();
   round->status = context_.replica.status();
   round->revision = context_.state_machine.view()->revision();
@@ -135,10 +107,10 @@ void CorruptionCheck::compare(mvcc::Hasher::Pace pace, Done done) {
   // then at least as new.
   const raftkit::Membership& membership = *round->status.membership;
   if (const Member* self = membership.find(round->status.id))
-    async_hash_kv(context_, round->revision, pace, answer_of(*self));
+    async_hash_kv(context_, round->revision, mvcc::Hasher::Pace::full, answer_of(*self));
   for (const Member& member : membership.members) {
     if (member.id != round->status.id && !member.is_witness)
-      ask_(member, {round->revision, pace}, answer_of(member));
+      ask_(member, round->revision, answer_of(member));
   }
 }
 
@@ -157,7 +129,6 @@ void CorruptionCheck::take(const RoundPtr& round,
     miss(member, "a member with a different ID answered");
   } else {
     round->reports.push_back(report_of(*hash));
-    silent_.erase(member.id);
   }
   if (--round->waiting > 0) return;
   context_.replica.read_index([this, round](raftkit::error_code failed) {
@@ -168,7 +139,6 @@ void CorruptionCheck::take(const RoundPtr& round,
 }
 
 void CorruptionCheck::miss(const Member& member, const std::string& reason) {
-  if (!silent_.insert(member.id).second) return;
   log_->log(LogLevel::warn,
             "member_not_compared",
             "the corruption check could not compare the data of " + name_of(member),
@@ -190,7 +160,6 @@ Result<mvcc::Agreement> CorruptionCheck::judge(Round& round) {
   }
   for (const std::uint64_t id : agreement.differing)
     log_difference(round, raftkit::NodeId{id}, agreement.is_majority);
-  has_met_read_error_ = !round.unreadable.empty();
   update_alarms(round, agreement);
   if (own != round.reports.end()) return agreement;
   const bool is_damaged = std::count(round.unreadable.begin(), round.unreadable.end(), self) > 0;

@@ -1,16 +1,14 @@
 // The corruption check, which compares the hashes of the members' data.
 #pragma once
 
-#include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include "raftkit/log_sink.hpp"
 
@@ -25,7 +23,7 @@ namespace kvstore {
 /// that it gave no answer.
 using AskMember =
     std::function<void(const raftkit::Member& member,
-                       HashTask task,
+                       std::int64_t revision,
                        std::function<void(const raftkit::Result<etcdserverpb::HashKVResponse>&)>)>;
 
 /// Logs the members whose data differ from the others' and raises the CORRUPT alarm for them.
@@ -37,25 +35,20 @@ class CorruptionCheck {
                   const ServiceContext& context,
                   AskMember ask,
                   std::shared_ptr<raftkit::LogSink> log)
-      : io_(io), context_(context), ask_(std::move(ask)), log_(std::move(log)), timer_(io) {}
+      : io_(io), context_(context), ask_(std::move(ask)), log_(std::move(log)) {}
 
-  /// Compares once per `period` while this member is the leader and some member runs an older
-  /// release. Otherwise the node compares. 0 disables the periodic check.
-  void start(std::chrono::nanoseconds period);
-  void stop();
-  /// Turns the node's comparisons into alarms.
+  /// Turns the node's periodic comparisons into alarms.
   void on_status(const raftkit::NodeStatus& status);
 
-  /// Compares now, and calls `done` once, on `io`. Errors: corrupt_data if this member cannot read
-  /// its own store, unavailable, and those of Node::async_read_index().
+  /// Compares now, for the check at startup, and calls `done` once, on `io`. Errors: corrupt_data
+  /// if this member cannot read its own store, unavailable, and those of Node::async_read_index().
   using Done = std::function<void(const raftkit::Result<mvcc::Agreement>&)>;
-  void compare(mvcc::Hasher::Pace pace, Done done);
+  void compare(Done done);
 
  private:
   struct Round;
   using RoundPtr = std::shared_ptr<Round>;
 
-  void wait(std::chrono::nanoseconds delay);
   void take(const RoundPtr& round,
             const raftkit::Member& member,
             const raftkit::Result<etcdserverpb::HashKVResponse>& hash);
@@ -68,10 +61,6 @@ class CorruptionCheck {
   const ServiceContext& context_;
   AskMember ask_;
   std::shared_ptr<raftkit::LogSink> log_;
-  boost::asio::steady_timer timer_;
-  std::chrono::nanoseconds period_{0};
-  std::set<raftkit::NodeId> silent_;  // Members whose failure to answer was already logged.
-  bool has_met_read_error_ = false;
   std::shared_ptr<const raftkit::DigestComparison> seen_;
 };
 

@@ -25,9 +25,9 @@ class HashPoll : public std::enable_shared_from_this<HashPoll> {
   HashPoll(boost::asio::io_context& io, Replica& replica, raftkit::NodeId member, HashKvDone done)
       : replica_(replica), member_(member), done_(std::move(done)), timer_(io) {}
 
-  void start(HashTask task) {
-    request_.mutable_hash()->set_revision(task.revision);
-    request_.mutable_hash()->set_is_urgent(task.pace == mvcc::Hasher::Pace::full);
+  void start(std::int64_t revision) {
+    request_.mutable_hash()->set_revision(revision);
+    request_.mutable_hash()->set_is_urgent(true);
     request_.mutable_hash()->set_ticket(
         static_cast<std::uint64_t>(began_.time_since_epoch().count()));
     ask();
@@ -47,8 +47,6 @@ class HashPoll : public std::enable_shared_from_this<HashPoll> {
   }
 
   void on_reply(error_code code, const raftkit::Bytes& reply) {
-    if (code == Errc::not_supported)
-      return done_(Error(code, "the member runs an older version of kvstore"));
     HashAnswer answer;
     if (!code && !parse(reply.span(), answer)) code = Errc::malformed;
     failures_ = code ? failures_ + 1 : 0;
@@ -90,9 +88,9 @@ HashAnswer to_hash_answer(const Result<HashKVResponse>& hash) {
 void async_ask_hash(boost::asio::io_context& io,
                     Replica& replica,
                     raftkit::NodeId member,
-                    HashTask task,
+                    std::int64_t revision,
                     HashKvDone done) {
-  std::make_shared<HashPoll>(io, replica, member, std::move(done))->start(task);
+  std::make_shared<HashPoll>(io, replica, member, std::move(done))->start(revision);
 }
 
 HashAnswer HashResponder::answer(raftkit::NodeId from, const HashQuestion& question) {
@@ -100,15 +98,17 @@ HashAnswer HashResponder::answer(raftkit::NodeId from, const HashQuestion& quest
   if (known != jobs_.end() && known->second.ticket == question.ticket())
     return known->second.answer;
   jobs_[from] = {question.ticket(), {}};
-  async_hash_committed(
-      context_,
-      question.revision(),
-      question.is_urgent() ? mvcc::Hasher::Pace::full : mvcc::Hasher::Pace::gentle,
-      // The hasher's thread may call this after the responder has gone; `io` then runs no more.
+  // The hasher's thread may call this after the responder has gone; `io` then runs no more.
+  const auto done =
       [this, &io = io_, from, ticket = question.ticket()](const Result<HashKVResponse>& hash) {
         boost::asio::post(io, [this, from, ticket, answer = to_hash_answer(hash)] {
           if (Job& job = jobs_[from]; job.ticket == ticket) job.answer = answer;
         });
+      };
+  context_.replica.read_index(
+      [&context = context_, revision = question.revision(), done](error_code failed) {
+        if (failed) return done(Error(failed));
+        async_hash_kv(context, revision, mvcc::Hasher::Pace::full, done);
       });
   return {};
 }

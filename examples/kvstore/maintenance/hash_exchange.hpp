@@ -12,13 +12,13 @@
 
 namespace kvstore {
 
-/// Polls `member` until it has hashed its data as `task` says, and calls `done` once, on `io`.
+/// Polls `member` until it has hashed its data up to `revision`, and calls `done` once, on `io`.
 /// `replica` must outlive the last run of `io`. Errors: corrupt_data means that the member cannot
 /// read its store. Other errors mean that it gave no answer, and their message says why.
 void async_ask_hash(boost::asio::io_context& io,
                     Replica& replica,
                     raftkit::NodeId member,
-                    HashTask task,
+                    std::int64_t revision,
                     HashKvDone done);
 
 /// Answers the hash requests of other members. It remembers the last request of each member. Owner:

@@ -30,15 +30,4 @@ void async_hash_kv(const ServiceContext& context,
       });
 }
 
-void async_hash_committed(const ServiceContext& context,
-                          std::int64_t revision,
-                          mvcc::Hasher::Pace pace,
-                          HashKvDone done) {
-  context.replica.read_index(
-      [&context, revision, pace, done = std::move(done)](raftkit::error_code failed) {
-        if (failed) return done(raftkit::Error(failed));
-        async_hash_kv(context, revision, pace, done);
-      });
-}
-
 }  // namespace kvstore

@@ -13,12 +13,6 @@ namespace kvstore {
 
 using HashKvDone = std::function<void(const raftkit::Result<etcdserverpb::HashKVResponse>&)>;
 
-/// What one member asks another to hash, and how fast.
-struct HashTask {
-  std::int64_t revision = 0;
-  mvcc::Hasher::Pace pace = mvcc::Hasher::Pace::gentle;
-};
-
 /// Hashes the data up to `revision`, or up to the current revision if that is 0. A response without
 /// a `hash_revision` has no hash, because the revision is compacted or not reached yet. Calls
 /// `done` once, on any thread. Errors: those of mvcc::Hasher::start().
@@ -26,12 +20,6 @@ void async_hash_kv(const ServiceContext& context,
                    std::int64_t revision,
                    mvcc::Hasher::Pace pace,
                    HashKvDone done);
-/// Like async_hash_kv(), for the corruption check. It hashes after this member has applied all
-/// committed entries. Further errors: those of Replica::read_index().
-void async_hash_committed(const ServiceContext& context,
-                          std::int64_t revision,
-                          mvcc::Hasher::Pace pace,
-                          HashKvDone done);
 
 /// Whether an error of the functions above means that the member cannot read its store.
 [[nodiscard]] inline bool is_damage(const raftkit::Error& error) {

@@ -121,9 +121,7 @@ void Quarantine::start_repair() {
   if (!is_damaged && std::exchange(has_reported_damage_, false)) context_.replica.report_intact();
   if (!context_.repairs_damage || !is_damaged || awaits_own_alarm_) return;
   const raftkit::NodeStatus status = context_.replica.status();
-  if (status.health != raftkit::ReplicaHealth::sound || !can_all_repair(*status.membership) ||
-      !has_other_copy())
-    return;
+  if (status.health != raftkit::ReplicaHealth::sound || !has_other_copy()) return;
   may_be_repaired_ = has_reported_damage_ = true;
   context_.replica.report_damage(
       "the store in " + context_.state_machine.view()->database().directory() + " is damaged");
@@ -210,13 +208,6 @@ bool may_quarantine(std::size_t count, const raftkit::Membership& membership) {
   const auto witnesses = static_cast<std::size_t>(
       std::ranges::count_if(membership.members, &raftkit::Member::is_witness));
   return 2 * count < members + witnesses && count < members;
-}
-
-bool can_all_repair(const raftkit::Membership& membership) {
-  return std::ranges::all_of(membership.members, [](const raftkit::Member& member) {
-    return member.is_witness || !has_started(member) ||
-           member.attributes.contains(std::string(raftkit::kMaxLevelAttribute));
-  });
 }
 
 }  // namespace kvstore

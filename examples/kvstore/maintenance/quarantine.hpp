@@ -67,7 +67,4 @@ class Quarantine {
 /// data members. Witnesses count, because they keep the others serving.
 [[nodiscard]] bool may_quarantine(std::size_t count, const raftkit::Membership& membership);
 
-/// Whether no data member runs a release before 0.4.0, which neither repairs nor gives a digest.
-[[nodiscard]] bool can_all_repair(const raftkit::Membership& membership);
-
 }  // namespace kvstore

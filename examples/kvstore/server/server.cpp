@@ -242,8 +242,8 @@ class Server {
     add_disk_metrics(metrics_, *disk_, options_.member);
     monitoring_ = std::make_unique<Monitoring>(io_, metrics_, *services_);
     log_slow_calls(services_->methods(), options_.warning_request_duration, log_);
-    const auto ask = [this](const raftkit::Member& member, HashTask task, HashKvDone done) {
-      async_ask_hash(io_, *replica_, member.id, task, std::move(done));
+    const auto ask = [this](const raftkit::Member& member, std::int64_t revision, HashKvDone done) {
+      async_ask_hash(io_, *replica_, member.id, revision, std::move(done));
     };
     check_ = std::make_unique<CorruptionCheck>(io_, services_->context(), ask, log_);
     compaction_ = std::make_unique<AutoCompaction>(io_, services_->context(), log_);
@@ -273,12 +273,11 @@ class Server {
     log_->log(LogLevel::info,
               "initial_check",
               "comparing this member's data with the others' before it serves clients");
-    check_->compare(mvcc::Hasher::Pace::full, [this](const Result<mvcc::Agreement>& agreement) {
+    check_->compare([this](const Result<mvcc::Agreement>& agreement) {
       if (is_stopping_) return;
       const raftkit::NodeStatus now = instance_->node().status();
-      const bool will_heal = !agreement && options_.member.max_repairs > 0 &&
-                             data_member_count(*now.membership) > 1 &&
-                             can_all_repair(*now.membership);
+      const bool will_heal =
+          !agreement && options_.member.max_repairs > 0 && data_member_count(*now.membership) > 1;
       if (will_heal || may_serve(agreement, now.id.value)) return serve();
       log_->log(LogLevel::error,
                 "server_failed",
@@ -292,7 +291,6 @@ class Server {
   void serve() {
     monitoring_->set_serving(true);
     ports_.release_calls();
-    check_->start(options_.corrupt_check_time);
     compaction_->start(options_.retention, instance_->data_directory());
     report_no_space_alarm(services_->context());
     // Test containers wait for a line that ends with etcd's words, so the URLs are not a field.
@@ -316,7 +314,6 @@ class Server {
           LogLevel::info, "stopping", "received a signal", {{"signal", std::to_string(signal)}});
     }
     monitoring_->set_serving(false);
-    check_->stop();
     compaction_->stop();
     supervisor_.stopping();
     state_machine_->stop_waiting();

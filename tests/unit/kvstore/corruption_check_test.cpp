@@ -81,10 +81,10 @@ class Cluster {
   }
   void heal() { broken_.clear(); }
 
-  Result<mvcc::Agreement> compare(mvcc::Hasher::Pace pace = mvcc::Hasher::Pace::gentle) {
+  Result<mvcc::Agreement> compare() {
     Result<mvcc::Agreement> outcome = Errc::unavailable;
     auto work = boost::asio::make_work_guard(io_);
-    check_.compare(pace, [&](const Result<mvcc::Agreement>& agreement) {
+    check_.compare([&](const Result<mvcc::Agreement>& agreement) {
       outcome = agreement;
       work.reset();
     });
@@ -154,13 +154,13 @@ class Cluster {
   std::map<std::uint64_t, raftkit::Error> broken_;
   std::set<NodeId> urgently_asked_;
   std::shared_ptr<raftkit::test::Lines> log_ = std::make_shared<raftkit::test::Lines>();
-  CorruptionCheck check_{io_,
-                         context(1),
-                         [this](const raftkit::Member& member, HashTask task, HashKvDone done) {
-                           async_ask_hash(
-                               io_, members_[0].replica, member.id, task, std::move(done));
-                         },
-                         log_};
+  CorruptionCheck check_{
+      io_,
+      context(1),
+      [this](const raftkit::Member& member, std::int64_t revision, HashKvDone done) {
+        async_ask_hash(io_, members_[0].replica, member.id, revision, std::move(done));
+      },
+      log_};
 };
 
 const std::string kDiffers =
@@ -199,15 +199,11 @@ TEST_CASE("Members that hold the same raise no alarm", "[kvstore][corruption_che
   CHECK(cluster.log().size() == 0);
 }
 
-TEST_CASE("Only a comparison at full pace asks the others to hash without pauses",
-          "[kvstore][corruption_check]") {
+TEST_CASE("A comparison asks the others to hash without pauses", "[kvstore][corruption_check]") {
   Cluster cluster;
   cluster.put_everywhere("a", "1");
 
-  REQUIRE(cluster.compare(mvcc::Hasher::Pace::gentle));
-  CHECK(cluster.urgently_asked().empty());
-
-  REQUIRE(cluster.compare(mvcc::Hasher::Pace::full));
+  REQUIRE(cluster.compare());
   CHECK(cluster.urgently_asked() == std::set{NodeId{2}, NodeId{3}});
 }
 
@@ -243,15 +239,14 @@ TEST_CASE(
   CHECK(cluster.alarms() == std::vector<std::uint64_t>{kNoMemberNamed, 3});
 }
 
-TEST_CASE("A member that cannot be asked is mentioned once, and the others are compared",
+TEST_CASE("A member that cannot be asked is mentioned, and the others are compared",
           "[kvstore][corruption_check]") {
   Cluster cluster;
   cluster.put_everywhere("a", "1");
   must(cluster.machine(3).put("a", "2"));
-  cluster.break_member(2, Errc::not_supported);
+  cluster.break_member(2, Errc::peer_unreachable);
 
-  for (int round = 0; round < 2; ++round)
-    check_differing_without_majority(cluster);
+  check_differing_without_majority(cluster);
   CHECK(cluster.log().contain(
       "member_not_compared: the corruption check could not compare the data of b (2)"));
   CHECK(cluster.log().size() == 2);
