@@ -5,7 +5,6 @@
 #include <catch2/catch.hpp>
 
 #include "../kvstore/machine.hpp"
-#include "state_machine/features.hpp"
 
 namespace kvstore::test {
 
@@ -80,11 +79,8 @@ class LeaseMember {
 
 /// A follower that a client asks, and the leader that it knows.
 struct Pair {
-  explicit Pair(const char* level_of_leader, std::chrono::milliseconds timeout = kElectionTimeout)
+  explicit Pair(std::chrono::milliseconds timeout = kElectionTimeout)
       : follower(io, kFollower, timeout), leader(io, kLeader, timeout) {
-    auto members = std::make_shared<raftkit::Membership>();
-    members->members.push_back({kLeader, "", {}, {}, {{kLevelAttribute, level_of_leader}}});
-    follower.replica.now.membership = members;
     leader.lead(Term{3});
     follower.replica.now.leader = kLeader;
     follower.replica.answer = [this](const Bytes& request, const Replica::RequestDone& done) {
@@ -95,8 +91,7 @@ struct Pair {
         --in_flight;
         reply ? done({}, *reply) : done(reply.error().code(), {});
       };
-      asked.has_leases() ? leader.keeper.answer(asked.leases(), tell)
-                         : leader.keeper.answer(asked.lease(), tell);
+      leader.keeper.answer(asked.leases(), tell);
     };
   }
 
@@ -124,7 +119,7 @@ struct Pair {
 }  // namespace
 
 TEST_CASE("A follower has the leader answer", "[kvstore][lease]") {
-  Pair members(GENERATE("3", "4"));
+  Pair members;
   CHECK(members.ask(7)->ttl() == 10);
   CHECK(members.ask(8)->ttl() == -1);
   CHECK(members.follower.replica.asked == std::vector{kLeader, kLeader});
@@ -132,7 +127,7 @@ TEST_CASE("A follower has the leader answer", "[kvstore][lease]") {
 
 TEST_CASE("Questions that wait for others share one request, and keep their order",
           "[kvstore][lease]") {
-  Pair members("4");
+  Pair members;
   LeaseQuestion question;
   question.set_id(7);
   std::vector<int> order;
@@ -153,7 +148,7 @@ TEST_CASE("A renewal waits for others in proportion to its TTL", "[kvstore][leas
   CHECK(LeaseKeeper::longest_wait(seconds(2)).count() == 20);
   CHECK(LeaseKeeper::longest_wait(seconds::max()).count() == 300);
 
-  Pair members("4");
+  Pair members;
   for (const std::int64_t id : {7, 8}) {  // The follower does not know how short lease 8 is.
     LeaseQuestion question;
     question.set_id(id);
@@ -167,7 +162,7 @@ TEST_CASE("A renewal waits for others in proportion to its TTL", "[kvstore][leas
 }
 
 TEST_CASE("A leader that cannot be reached at first is asked again", "[kvstore][lease]") {
-  Pair members(GENERATE("3", "4"));
+  Pair members;
   const auto answer = members.follower.replica.answer;
   members.follower.replica.answer = [&](const Bytes& request, const Replica::RequestDone& done) {
     const bool is_first = members.follower.replica.asked.size() == 1;
@@ -178,30 +173,32 @@ TEST_CASE("A leader that cannot be reached at first is asked again", "[kvstore][
 }
 
 TEST_CASE("A member does not wait for a leader for ever", "[kvstore][lease]") {
-  Pair members(GENERATE("3", "4"));
+  Pair members;
   members.follower.replica.now.leader.reset();
   CHECK(members.ask(7).error() == Errc::no_leader);
 }
 
-TEST_CASE("A leader that does not know such questions is asked once", "[kvstore][lease]") {
-  Pair members("0");
-  members.follower.replica.answer = [](const Bytes&, const Replica::RequestDone& done) {
-    done(Errc::not_supported, {});
-  };
-  CHECK(members.ask(7).error() == Errc::not_supported);
-  CHECK(members.follower.replica.asked.size() == 1);
+TEST_CASE("A leader answers the single question of a member of 0.7.0", "[kvstore][lease]") {
+  Pair members;
+  LeaseQuestion question;
+  question.set_id(7);
+  question.set_renews(true);
+  LeaseAnswer answer;
+  members.leader.keeper.answer(question, [&](const raftkit::Result<Bytes>& reply) {
+    REQUIRE(parse(reply.value().span(), answer));
+  });
+  members.io.run();
+  CHECK(answer.ttl() == 10);
 }
 
 TEST_CASE("A leader that was replaced while it answered promises nothing", "[kvstore][lease]") {
-  Pair members(GENERATE("3", "4"));
+  Pair members;
   members.leader.replica.during_read = [&] { members.leader.replica.now.term = Term{4}; };
   CHECK(members.ask(7).error() == Errc::timed_out);
 }
 
 TEST_CASE("A burst of renewals waits at the follower, and none is refused", "[kvstore][lease]") {
-  const auto [level, in_flight, most_requests] =
-      GENERATE(table<const char*, int, std::size_t>({{"3", 1'000, 20'000}, {"4", 16, 99}}));
-  Pair members(level);
+  Pair members;
   int rounds = 0;
   members.leader.replica.during_read = [&] { ++rounds; };
   int renewed = 0;
@@ -212,13 +209,13 @@ TEST_CASE("A burst of renewals waits at the follower, and none is refused", "[kv
   members.io.run();
 
   CHECK(renewed == 20'000);
-  CHECK(members.most_in_flight == in_flight);
+  CHECK(members.most_in_flight == 16);
   CHECK(rounds <= 20);
-  CHECK(members.follower.replica.asked.size() <= most_requests);
+  CHECK(members.follower.replica.asked.size() <= 99);
 }
 
 TEST_CASE("A renewal that waits for the log does not hold up its batch", "[kvstore][lease]") {
-  Pair members("4");
+  Pair members;
   members.leader.begin_to_end(8);
   bool is_told = false;
   members.renew(8, [&](const auto& answer) { is_told = answer.has_value(); });
@@ -228,7 +225,7 @@ TEST_CASE("A renewal that waits for the log does not hold up its batch", "[kvsto
 }
 
 TEST_CASE("A leader that is slower than a request goes on with its answer", "[kvstore][lease]") {
-  Pair members("4", std::chrono::seconds(5));
+  Pair members(std::chrono::seconds(5));
   TestReplica& leader = members.leader.replica;
   leader.is_slow = true;
   const bool ends_before_repetition = GENERATE(true, false);
@@ -245,7 +242,7 @@ TEST_CASE("A leader that is slower than a request goes on with its answer", "[kv
 }
 
 TEST_CASE("A late answer is not given to a later renewal of the same lease", "[kvstore][lease]") {
-  Pair members("4");
+  Pair members;
   TestReplica& leader = members.leader.replica;
   leader.is_slow = true;
   CHECK(members.ask(7).error() == Errc::timed_out);

@@ -9,7 +9,6 @@
 #include <boost/asio/post.hpp>
 
 #include "rpc/propose.hpp"
-#include "state_machine/features.hpp"
 #include "state_machine/result.hpp"
 
 namespace kvstore {
@@ -25,8 +24,6 @@ namespace {
 constexpr std::chrono::milliseconds kRetryAfter{50};
 constexpr std::size_t kQuestionsPerBatch = 1'000;
 constexpr std::size_t kMaxBatchesInFlight = 16;
-// For a leader of kvstore 0.2.0, which takes one question in a request.
-constexpr std::size_t kMaxQuestionsInFlight = 1'000;
 
 LeaseAnswer answer_of(std::int64_t seconds, std::int64_t granted) {
   LeaseAnswer answer;
@@ -43,12 +40,6 @@ LeaseAnswer no_such_lease() {
 std::uint64_t random_ticket() {
   std::random_device random;
   return std::uniform_int_distribution<std::uint64_t>()(random);
-}
-
-bool takes_batches(const raftkit::NodeStatus& status, raftkit::NodeId leader) {
-  const raftkit::Member* member =
-      status.membership == nullptr ? nullptr : status.membership->find(leader);
-  return member != nullptr && level_of(*member) >= Level::lease_checkpoints;
 }
 
 }  // namespace
@@ -139,12 +130,9 @@ void LeaseKeeper::send() {
     for (const Inquiry& inquiry : std::exchange(unsent_, {}))
       answer_as_leader(inquiry.question,
                        [this, inquiry](const auto& answer) { finish(inquiry, answer); });
-  } else if (takes_batches(status, *status.leader)) {
+  } else {
     while (!unsent_.empty() && requests_in_flight_ < kMaxBatchesInFlight)
       forward_batch(*status.leader);
-  } else {
-    while (!unsent_.empty() && requests_in_flight_ < kMaxQuestionsInFlight)
-      forward_one(*status.leader);
   }
 }
 
@@ -159,7 +147,6 @@ void LeaseKeeper::forward_batch(raftkit::NodeId leader) {
   auto on_reply = [this, batch = std::move(batch)](error_code code, const Bytes& reply) mutable {
     --requests_in_flight_;
     LeaseAnswers told;
-    // Also not_supported passes: a leader that was taken back publishes that in a moment.
     if (code || !parse(reply.span(), told)) told.Clear();
     int next = 0;
     for (Inquiry& inquiry : batch) {
@@ -173,25 +160,8 @@ void LeaseKeeper::forward_batch(raftkit::NodeId leader) {
   replica_.request(leader, encode(request), std::move(on_reply));
 }
 
-void LeaseKeeper::forward_one(raftkit::NodeId leader) {
-  MemberRequest request;
-  *request.mutable_lease() = unsent_.front().question;
-  ++requests_in_flight_;
-  auto on_reply = [this, inquiry = std::move(unsent_.front())](error_code code,
-                                                               const Bytes& reply) {
-    --requests_in_flight_;
-    LeaseAnswer answer;
-    if (!code && !parse(reply.span(), answer)) code = Errc::malformed;
-    finish(inquiry, code ? Result<LeaseAnswer>(Error(code)) : answer);
-    send_soon();
-  };
-  unsent_.pop_front();
-  replica_.request(leader, encode(request), std::move(on_reply));
-}
-
 void LeaseKeeper::finish(Inquiry inquiry, const Result<LeaseAnswer>& answer) {
-  // A leader that does not know leases says not_supported. Every other cause may pass.
-  if (answer || answer.error() == Errc::not_supported) return inquiry.done(answer);
+  if (answer) return inquiry.done(answer);
   if (std::chrono::steady_clock::now() + kRetryAfter > inquiry.deadline) {
     const Error& why = answer.error();
     // etcd's clients know these, and try another member after them.

@@ -46,14 +46,15 @@ class LeaseKeeper {
 
   /// Asks the leader, and retries with its successors until one answers or Options::timeout has
   /// passed. The caller bounds the number of waiting questions. Errors: no_leader, timed_out,
-  /// overloaded, stopped, not_supported.
+  /// overloaded, stopped.
   void ask(const LeaseQuestion& question, Done done);
   /// Like ask(), but waits up to longest_wait() for other questions to share the messages and the
   /// read round.
   void ask_with_others(const LeaseQuestion& question, Done done);
   /// Returns a hundredth of `ttl`, but at most 300 ms.
   [[nodiscard]] static std::chrono::milliseconds longest_wait(std::chrono::seconds ttl);
-  /// Answers the questions that another member has forwarded to this one.
+  /// Answers the questions that another member has forwarded to this one. A member of 0.7.0 sends
+  /// them one by one until the leader has published its level.
   void answer(const LeaseQuestion& question, const Reply& reply);
   void answer(const LeaseQuestions& questions, const Reply& reply);
 
@@ -77,7 +78,6 @@ class LeaseKeeper {
   void send_soon();
   void send();
   void forward_batch(raftkit::NodeId leader);
-  void forward_one(raftkit::NodeId leader);
   /// Passes the answer to the client, or retries the question after a pause.
   void finish(Inquiry inquiry, const raftkit::Result<LeaseAnswer>& answer);
   /// Errors: not_leader, and those of a read round.
