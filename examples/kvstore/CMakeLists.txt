@@ -94,7 +94,7 @@ add_library(kvstore_upkeep OBJECT
   maintenance/auto_compaction.cpp maintenance/compaction_plan.cpp maintenance/corruption_check.cpp maintenance/feature_level.cpp
   maintenance/hash_exchange.cpp maintenance/hash_kv.cpp maintenance/maintenance_service.cpp
   maintenance/quarantine.cpp maintenance/snapshot_service.cpp maintenance/disk_guard.cpp maintenance/disk_reserve.cpp
-  maintenance/peer_version.cpp maintenance/snapshot_transfer.cpp process/descriptors.cpp process/process_exit.cpp
+  maintenance/snapshot_transfer.cpp process/descriptors.cpp process/process_exit.cpp
   process/protobuf_log.cpp process/socket_file.cpp process/private_directory.cpp server/auth_options.cpp server/client_ports.cpp
   server/client_options.cpp server/monitoring.cpp server/options.cpp server/other_names.cpp server/server.cpp
   server/server_main.cpp server/services.cpp server/unused_options.cpp server/data_directory.cpp server/witness_server.cpp

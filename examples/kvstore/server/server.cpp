@@ -13,7 +13,6 @@
 #include "maintenance/auto_compaction.hpp"
 #include "maintenance/corruption_check.hpp"
 #include "maintenance/hash_exchange.hpp"
-#include "maintenance/peer_version.hpp"
 #include "metrics/member_metrics.hpp"
 #include "metrics/raft_metrics.hpp"
 #include "metrics/slow_operation_log.hpp"
@@ -141,9 +140,6 @@ class Server {
     raftkit::LaunchOptions launch = common_launch_options(options_, metrics_, log_);
     launch.attributes[std::string(raftkit::kClientUrlsAttribute)] =
         raftkit::config::to_string(options_.advertise_client_urls);
-    launch.admit_program = [this](const raftkit::PeerProgram& peer) {
-      return check_peer_version(peer, *state_machine_);
-    };
     launch.tune = [this](raftkit::NodeOptions& node) {
       node.log_window_bytes = kLogWindowBytes;
       node.wait_with_verdict = true;

@@ -30,11 +30,6 @@ namespace {
 using raftkit::LogLevel;
 using raftkit::Result;
 
-// A witness applies no commands, so it cannot read the cluster's level for check_peer_version().
-// It need not: its node refuses all versions without witnesses, and the others have every level.
-static_assert(kNewestLevel == kFirstLevelWithWitnesses,
-              "a witness must now refuse peers that do not support the cluster's feature level");
-
 /// One running witness. Owner: the thread that called run().
 class WitnessServer {
  public:

@@ -2,7 +2,6 @@
 #include <catch2/catch.hpp>
 
 #include "machine.hpp"
-#include "maintenance/peer_version.hpp"
 #include "mvcc/leases.hpp"
 #include "state_machine/features.hpp"
 
@@ -138,22 +137,6 @@ TEST_CASE("A store at a level that this program does not know is refused", "[kvs
       other.restore(machine.capture(), 2).error().message(),
       Catch::Contains("is at feature level 6, but this version supports only up to level 5"));
   CHECK_THROWS_WITH(machine.reopen(), Catch::Contains("start the newer kvstore"));
-}
-
-TEST_CASE("A peer is admitted if its program knows the cluster's level", "[kvstore][level]") {
-  const raftkit::PeerProgram first_release = {raftkit::NodeId{9}, 0, 1};
-  const raftkit::PeerProgram previous_release = {raftkit::NodeId{9}, 0, 2};
-  Machine machine;
-  CHECK(check_peer_version(first_release, *machine));
-  change(machine, FeatureLevelChange::RAISE, kPrevious);
-  CHECK_FALSE(check_peer_version(first_release, *machine));
-  CHECK(check_peer_version(previous_release, *machine));
-
-  change(machine, FeatureLevelChange::RAISE, kNewest);
-  CHECK_THAT(check_peer_version(previous_release, *machine).error().message(),
-             Catch::StartsWith("member 9 runs an older kvstore, which supports feature level 3, "
-                               "but the cluster uses level 5"));
-  CHECK(check_peer_version({raftkit::NodeId{9}, kNewest, 2}, *machine));
 }
 
 TEST_CASE("A checkpoint begins with the whole TTL, only falls, and goes with 0",
