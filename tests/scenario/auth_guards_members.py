@@ -7,7 +7,7 @@ import contextlib
 import signal
 import sys
 
-from harness.api_client import (DENIED, FAILED_PRECONDITION, INVALID_TOKEN, NO_IDENTITY, NOT_CAPABLE, OK, OUT_OF_RANGE, UNAVAILABLE,
+from harness.api_client import (DENIED, INVALID_TOKEN, NO_IDENTITY, OK, OUT_OF_RANGE, UNAVAILABLE,
                                 expect_equal, prefix, verdict_of)
 from harness.auth_cluster import permission, run_with_auth
 from harness.members import wait_until
@@ -18,7 +18,6 @@ KEY = b"own/key"
 SMALL_LOG = ["--snapshot-count=20", "--snapshot-catchup-entries=2"]
 MAX_INFLIGHT_APPENDS = 512  # A frozen member finds so many in its connection, and needs no snapshot for them.
 NEWCOMER = 3
-VALIDATE, ENABLE, CANCEL = range(3)
 
 
 def add_users(auth):
@@ -222,34 +221,11 @@ def member_without_a_quorum_judges_local_calls_by_what_it_has_applied(auth):
             expect_equal("a call without the right", found, refusal)
 
 
-def auth_and_a_rollback_exclude_each_other(auth):
-    def expect_rollback_refused():
-        for client in auth.clients(auth.root_token):
-            for action in (VALIDATE, ENABLE):
-                found = client.verdict("Downgrade", action=action, version="3.4")
-                expect_equal(f"the code of Downgrade {client} ({found.text})", found.code, FAILED_PRECONDITION)
-
-    auth.start(enable=False)
-    auth.root.must("RoleAdd", name="role")
-    expect_rollback_refused()
-    auth.root.must("RoleDelete", role="role")
-    auth.root.must("Downgrade", action=ENABLE, version="3.4")
-    for client in auth.clients():
-        client.expect(NOT_CAPABLE, "UserAdd", name="root", password="word")
-        client.expect(NOT_CAPABLE, "RoleAdd", name="role")
-    auth.root.must("Downgrade", action=CANCEL)
-    auth.enable()
-    expect_rollback_refused()
-    auth.root.must("AuthDisable")
-    auth.root.must("UserDelete", name="root")
-    expect_rollback_refused()
-
-
 CASES = [restarted_members_decide_alike_and_leases_still_expire, member_that_missed_auth_enable_catches_up_by_a_snapshot,
          snapshot_ends_the_watches_whose_rights_it_revokes, member_that_was_down_catches_up_by_the_log,
          lagging_member_decides_by_the_changes_that_it_has_not_applied_yet, founder_that_starts_late_obeys_auth,
          root_promotes_a_learner_through_a_follower, server_compacts_and_raises_alarms_without_a_user,
-         member_without_a_quorum_judges_local_calls_by_what_it_has_applied, auth_and_a_rollback_exclude_each_other]
+         member_without_a_quorum_judges_local_calls_by_what_it_has_applied]
 
 if __name__ == "__main__":
     sys.exit(run_with_auth(CASES, __doc__, "auth_guards_members.data"))

@@ -6,7 +6,6 @@
 
 #include "rpc/propose.hpp"
 #include "rpc/version.hpp"
-#include "state_machine/auth_commands.hpp"
 #include "state_machine/features.hpp"
 
 namespace kvstore {
@@ -15,47 +14,23 @@ using etcdserverpb::DowngradeRequest;
 
 namespace {
 
-Status downgrade_refusal(const DowngradeRequest& request, const mvcc::FeatureLevel& now) {
-  if (!DowngradeRequest::DowngradeAction_IsValid(request.action()))
-    return {StatusCode::unknown, "etcdserver: unknown method"};
-  if (request.action() == DowngradeRequest::CANCEL) {
-    if (now.ceiling != 0) return {};
-    return {StatusCode::failed_precondition, "etcdserver: no inflight downgrade job"};
-  }
-  const auto target = cluster_version_of(request.version());
-  if (!target)
-    return {StatusCode::invalid_argument, "etcdserver: wrong downgrade target version format"};
-  if (*target != kPreviousClusterVersion)
-    return {StatusCode::invalid_argument, "etcdserver: invalid downgrade target version"};
-  if (now.ceiling == 0) return {};
-  return {StatusCode::failed_precondition, "etcdserver: cluster has a downgrade job in progress"};
-}
-
 void carry_out_downgrade(const ServiceContext& context,
                          const std::shared_ptr<DowngradeCall>& call) {
-  const Status refused = downgrade_refusal(call->request, context.state_machine.feature_level());
-  if (!refused.is_ok()) return call->finish(refused);
-  if (call->request.action() != DowngradeRequest::CANCEL &&
-      !allows_rollback(*context.state_machine.policy()))
-    return call->finish(to_status(RequestError::rollback_with_auth));
-  if (call->request.action() != DowngradeRequest::CANCEL &&
-      context.replica.status().membership->has_witness()) {
-    return call->finish(
-        {StatusCode::failed_precondition,
-         "kvstore: version 0.2.0 does not know witnesses, so a cluster with a witness cannot be "
-         "rolled back; see the section Versions of witness.md"});
+  if (!DowngradeRequest::DowngradeAction_IsValid(call->request.action()))
+    return call->finish({StatusCode::unknown, "etcdserver: unknown method"});
+  if (call->request.action() != DowngradeRequest::CANCEL) {
+    return call->finish({StatusCode::failed_precondition,
+                         "kvstore: a cluster cannot be downgraded; a rollback to the previous "
+                         "release needs no request, as docs/upgrade.md describes"});
   }
-  const auto finish = [&context, call] {
+  if (context.state_machine.feature_level().ceiling == 0)
+    return call->finish({StatusCode::failed_precondition, "etcdserver: no inflight downgrade job"});
+  Command command;
+  command.mutable_feature_level()->set_action(FeatureLevelChange::RELEASE);
+  propose(context, command, call, [&context, call] {
     call->response.set_version(cluster_version_of(context.version).value_or(""));
     call->finish();
-  };
-  if (call->request.action() == DowngradeRequest::VALIDATE) return finish();
-  const bool is_enabled = call->request.action() == DowngradeRequest::ENABLE;
-  Command command;
-  FeatureLevelChange& change = *command.mutable_feature_level();
-  change.set_action(is_enabled ? FeatureLevelChange::HOLD : FeatureLevelChange::RELEASE);
-  if (is_enabled) change.set_level(number_of(kPreviousReleaseLevel));
-  propose(context, command, call, finish);
+  });
 }
 
 }  // namespace
@@ -100,8 +75,8 @@ void LevelRaiser::log_change() {
   context_.log->log(
       is_held ? raftkit::LogLevel::warn : raftkit::LogLevel::info,
       is_held ? "feature_level_held" : "feature_level",
-      is_held ? "the cluster is ready for a rollback; it uses only the features of kvstore 0.2.0 "
-                "until the downgrade is cancelled"
+      is_held ? "a downgrade request holds the cluster at the features of kvstore 0.2.0; send "
+                "Maintenance.Downgrade with the action CANCEL"
               : "the cluster now uses this feature level",
       {{"level", std::to_string(now.level)}, {"newest", std::to_string(number_of(kNewestLevel))}});
 }

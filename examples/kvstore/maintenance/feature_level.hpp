@@ -1,4 +1,4 @@
-// Changes of the cluster's feature level: raising it after an upgrade, lowering it for a rollback.
+// Changes of the cluster's feature level: raising it after an upgrade, and ending a hold.
 #pragma once
 
 #include <memory>
@@ -33,8 +33,8 @@ class LevelRaiser {
 
 using DowngradeCall = UnaryCall<etcdserverpb::DowngradeRequest, etcdserverpb::DowngradeResponse>;
 
-/// Maintenance.Downgrade. ENABLE lowers the level to that of 0.2.0 and holds it
-/// there until CANCEL.
+/// Maintenance.Downgrade. CANCEL ends the hold that an older release has stored. The other actions
+/// are refused.
 void serve_downgrade(const ServiceContext& context, const std::shared_ptr<DowngradeCall>& call);
 
 }  // namespace kvstore

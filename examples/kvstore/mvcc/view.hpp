@@ -39,7 +39,7 @@ class View {
     QuotaSums sums = {};
 
     [[nodiscard]] bool has_history_files() const { return history_bytes > 0; }
-    /// kvstore 0.2.0 cannot read value files. Below this level a member may go back to it.
+    /// A cluster below this level comes from 0.2.0, or an old log holds it there.
     [[nodiscard]] bool allows_value_files() const {
       return feature_level.level >= kFirstGuardedLevel;
     }

@@ -14,7 +14,7 @@ namespace kvstore {
 /// Returns the body of /version for a member that reports `version`.
 [[nodiscard]] std::string version_json(const std::string& version);
 
-/// The cluster version that kvstore 0.2.0 reports, which is the target of a downgrade.
+/// The cluster version that kvstore 0.2.0 reports, which Status names while the level is held.
 inline constexpr std::string_view kPreviousClusterVersion = "3.4.0";
 
 /// Returns the storage version that belongs to `version`. It is empty before 3.6, which had none.

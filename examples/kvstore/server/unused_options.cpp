@@ -45,7 +45,7 @@ constexpr std::string_view kSilentPeers =
     "a member closes a peer connection after 5 seconds without incoming data";
 constexpr std::string_view kComparison =
     "use --corrupt-check-time, which compares the members' data at any revision";
-constexpr std::string_view kNoDowngrade = "a downgrade lasts until the operator cancels it";
+constexpr std::string_view kNoDowngrade = "kvstore has no downgrades";
 constexpr std::string_view kFreesSpace = "compaction frees disk space automatically";
 constexpr std::string_view kServesOn = "a member keeps serving during defragmentation";
 constexpr std::string_view kNoMlock = "kvstore does not lock its data in memory";

@@ -22,7 +22,7 @@ enum class Level : std::uint32_t {
 
 /// The highest level that this version supports.
 inline constexpr Level kNewestLevel = Level::auth;
-/// The highest level that kvstore 0.2.0 supports. A rollback lowers the cluster to it.
+/// The highest level that kvstore 0.2.0 supports. A hold in an old log lowers the cluster to it.
 inline constexpr Level kPreviousReleaseLevel = Level::alarms;
 /// The level that every version with witnesses supports.
 inline constexpr Level kFirstLevelWithWitnesses = Level::auth;

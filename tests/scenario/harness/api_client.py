@@ -56,7 +56,6 @@ INVALID_TOKEN = error(UNAUTHENTICATED, "invalid auth token")
 OLD_TOKEN = error(INVALID_ARGUMENT, "revision of auth store is old")
 LOGIN_FAILED = error(INVALID_ARGUMENT, "authentication failed, invalid user ID or password")
 TOO_MANY_LOGINS = error(RESOURCE_EXHAUSTED, "too many requests")
-NOT_CAPABLE = error(UNAVAILABLE, "not capable")
 
 
 def verdict_of(outcome: Outcome) -> Verdict:

@@ -1,4 +1,4 @@
-// What clients can do while members are late or older, and how an operator prepares a rollback.
+// What clients can do while members are late or older, and how an operator ends a hold.
 #include "maintenance/feature_level.hpp"
 
 #include <catch2/catch.hpp>
@@ -105,37 +105,33 @@ TEST_CASE("The level follows the oldest member of an upgrade", "[kvstore][level]
   CHECK(level_after_check(server) == 4);
 }
 
-TEST_CASE("A downgrade holds the level of the previous release until it is cancelled",
-          "[kvstore][level]") {
+TEST_CASE("The hold of an older release lasts until it is cancelled", "[kvstore][level]") {
   LoneServer server;
   set_members(server, {"4"});
   REQUIRE(level_after_check(server) == 4);
-  CHECK(downgrade(server, pb::DowngradeRequest::VALIDATE, "3.4").is_ok());
-  CHECK(level_after_check(server) == 4);
 
-  CHECK(downgrade(server, pb::DowngradeRequest::ENABLE, "3.4.23").is_ok());
+  server.machine.apply({command_of(level_change(FeatureLevelChange::HOLD, 3))});
   CHECK(level_after_check(server) == 3);
   CHECK(grant(server, 7).is_ok());
-  CHECK(downgrade(server, pb::DowngradeRequest::ENABLE, "3.4").text ==
-        "etcdserver: cluster has a downgrade job in progress");
 
   CHECK(downgrade(server, pb::DowngradeRequest::CANCEL).is_ok());
   CHECK(level_after_check(server) == 4);
 }
 
-TEST_CASE("A downgrade that cannot be done is refused in etcd's words", "[kvstore][level]") {
+TEST_CASE("No downgrade request lowers the level", "[kvstore][level]") {
   LoneServer server;
-  const auto enable = pb::DowngradeRequest::ENABLE;
-  CHECK(downgrade(server, enable, "3.3").text == "etcdserver: invalid downgrade target version");
-  CHECK(downgrade(server, enable, "old").text ==
-        "etcdserver: wrong downgrade target version format");
+  set_members(server, {"4"});
+  REQUIRE(level_after_check(server) == 4);
+
+  for (const auto action : {pb::DowngradeRequest::VALIDATE, pb::DowngradeRequest::ENABLE})
+    CHECK_THAT(downgrade(server, action, "3.4").text, Catch::Contains("cannot be downgraded"));
   CHECK(downgrade(server, pb::DowngradeRequest::CANCEL).text ==
         "etcdserver: no inflight downgrade job");
   CHECK(downgrade(server, static_cast<pb::DowngradeRequest::DowngradeAction>(3), "3.4").text ==
         "etcdserver: unknown method");
   server.read_failure = raftkit::Errc::no_leader;
-  CHECK(downgrade(server, enable, "3.4").text == "etcdserver: no leader");
-  CHECK((*server.machine).feature_level() == mvcc::FeatureLevel{});
+  CHECK(downgrade(server, pb::DowngradeRequest::CANCEL).text == "etcdserver: no leader");
+  CHECK((*server.machine).feature_level() == mvcc::FeatureLevel{.level = 4});
 }
 
 TEST_CASE("A cluster version has no patch number", "[kvstore][level]") {

@@ -96,16 +96,6 @@ TEST_CASE("Only the leader ends a removed member's alarm, and only CORRUPT", "[k
   CHECK((*server.machine).alarms() == mvcc::Alarms{{7, pb::NOSPACE}});
 }
 
-TEST_CASE("Validating a downgrade writes nothing", "[kvstore][level]") {
-  Leader server;
-  server.write_failure = Errc::no_leader;
-  pb::DowngradeRequest request;
-  request.set_action(pb::DowngradeRequest::VALIDATE);
-  request.set_version("3.4");
-
-  CHECK(server.outcome<pb::DowngradeResponse>("Maintenance/Downgrade", request).is_ok());
-}
-
 TEST_CASE("A leader that is asked to move to itself stays", "[kvstore][rpc]") {
   Leader server;
   pb::MoveLeaderRequest request;
