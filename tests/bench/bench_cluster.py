@@ -44,7 +44,7 @@ def bytes_below(directory):
 
 def parse_system(system):
     """Splits PROGRAM+FEATURE+... into the program and the set of features."""
-    name, features = re.fullmatch(rf"(.*?)((?:\+(?:{'|'.join(['tls', 'tables', *bench_auth.TOKEN_KINDS])}))*)", system).groups()
+    name, features = re.fullmatch(rf"(.*?)((?:\+(?:{'|'.join(['tls', *bench_auth.TOKEN_KINDS])}))*)", system).groups()
     return name, set(features.split("+")[1:])
 
 
@@ -68,8 +68,6 @@ class MeasuredCluster(Cluster):
         self.has_auth = not features.isdisjoint(bench_auth.TOKEN_KINDS)
         if "jwt" in features:
             self.flags.append(jwt_flag(directory, "24h"))
-        if "tables" in features:
-            self.flags.append("--history-files=false")
         if "tls" in features:
             self.scheme = "https"
             self.flags += ["--auto-tls", "--peer-auto-tls"]

@@ -38,8 +38,6 @@ EXAMPLES = """examples:
       puts and gets through etcd's own Go client
   --loads history
       overwrites with compaction, reads of old revisions, and watchers that catch up
-  --loads history --systems kvstore,kvstore+tables
-      the same, compared with --history-files=false
   --loads storm --seconds 20 --rounds 1
       a service registry while 40 clients keep listing
   --memory 256 --systems kvstore
@@ -210,7 +208,7 @@ def parse():
     parser.add_argument("--soak", metavar="MINUTES", type=int, help="instead of --loads: overwrites small values, and reports each minute")
     parser.add_argument("--memory", metavar="MIB", type=int, help="instead of --loads: the peak memory of members with this limit")
     options = parser.parse_args()
-    if "+" in options.systems.replace("+tables", "") and (options.memory or {"go", "history", "storm"} & set(options.loads)):
+    if "+" in options.systems and (options.memory or {"go", "history", "storm"} & set(options.loads)):
         parser.error("the loads of the Go client have neither TLS nor auth")
     if not set(options.loads) <= set(groups):
         parser.error(f"--loads {','.join(options.loads)}: choose among {','.join(groups)}")

@@ -104,10 +104,6 @@
 # The default shrinks with --memory-limit-bytes.
 #max-watcher-bytes: 134217728
 
-# Append the history of small values to files of its own, which makes puts cheaper. With false, the
-# member moves that history back into LevelDB, as a rollback to 0.5.0 requires.
-#history-files: true
-
 # Memory limit in bytes for the whole member, at least 134217728. Work that does not fit waits, and
 # so do further connections. 0 takes the container's limit, if there is one. -1 means no limit.
 #memory-limit-bytes: 0

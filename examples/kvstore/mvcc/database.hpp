@@ -27,8 +27,6 @@ namespace kvstore::mvcc {
 
 /// docs/decisions/0043-history-files.md gives the design.
 struct HistoryOptions {
-  /// Whether small puts go to history files. Without it, the compactor empties those that exist.
-  bool has_files = true;
   /// A block ends with the revision that brings it to this size, or with a commit.
   std::size_t block_bytes = 4096;
   /// A key's version with a multiple of this number is an *anchor*: it goes to the table of

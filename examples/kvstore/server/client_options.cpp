@@ -131,12 +131,6 @@ void add_client_options(config::OptionTable& table, ServerOptions& options) {
                      "three quarters of the limit. 0 means no limit. The default shrinks with "
                      "--memory-limit-bytes."},
             config::bind(options.max_watcher_bytes));
-  table.add({.name = "history-files",
-             .group = "Member",
-             .help = "Append the history of small values to files of its own, which makes puts "
-                     "cheaper. With false, the member moves that history back into LevelDB, as a "
-                     "rollback to 0.5.0 requires."},
-            config::bind(options.has_history_files));
   table.add({.name = "memory-limit-bytes",
              .group = "Member",
              .help = "Memory limit in bytes for the whole member, at least 134217728. Work that "

@@ -46,7 +46,6 @@ struct ServerOptions {
   std::vector<std::string> host_whitelist = {"*"};
   std::chrono::nanoseconds watch_progress_interval = std::chrono::minutes(10);
   std::uint64_t max_watcher_bytes = std::uint64_t{128} << 20;
-  bool has_history_files = true;
   std::int64_t memory_limit_bytes = 0;  ///< 0: the container's; negative: none
   std::chrono::nanoseconds warning_apply_duration = std::chrono::milliseconds(100);
   std::chrono::nanoseconds warning_request_duration = std::chrono::milliseconds(300);

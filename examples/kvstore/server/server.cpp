@@ -167,7 +167,6 @@ class Server {
     options.directory = home.directory;
     options.quota_bytes = quota_bytes(options_);
     options.database.values.convert_below_bytes = *options.quota_bytes / 4 * 3;
-    options.database.history.has_files = options_.has_history_files;
     options.disk = home.disk;
     options.must_exist = !home.is_first_start;
     options.least_free_bytes = kFreeBytesForHistory;

@@ -82,7 +82,6 @@ TEST_CASE("Store and snapshots have a format that the previous release refuses u
           "[kvstore][level]") {
   Machine machine;
   machine.set_step_bytes(1);
-  machine.set_history_options({.has_files = false});  // They would be emptied only afterwards.
   machine.reopen();
   for (int key = 0; key < 100; ++key)
     must(machine.put("k" + std::to_string(key), "v"));
@@ -95,10 +94,7 @@ TEST_CASE("Store and snapshots have a format that the previous release refuses u
   CHECK(stored_format(copy) == mvcc::kFormatWithLevel);
   CHECK((*copy).feature_level().level == kNewest);
 
-  machine.apply({command_of(put_of("k1", "v")),
-                 command_of(put_of("k2", "v")),
-                 command_of(delete_of("k", "l")),
-                 command_of(level_change(FeatureLevelChange::HOLD, kPrevious))});
+  change(machine, FeatureLevelChange::HOLD, kPrevious);
   CHECK(stored_format(machine) < mvcc::kFormatWithLevel);
 }
 

@@ -58,12 +58,6 @@ std::string damage_first_file(Machine& machine, bool is_removed) {
   return path;
 }
 
-void reopen_without_files(Machine& machine) {
-  machine.set_history_options({.has_files = false});
-  machine.reopen();
-  wait_until_idle(machine);
-}
-
 }  // namespace
 
 TEST_CASE("Only every sixteenth overwrite of a small value reaches the tables of the history",
@@ -285,14 +279,13 @@ TEST_CASE("The puts of a refused transaction are in no block", "[kvstore][histor
   CHECK(keys == std::vector<std::string>{"a", "b"});
 }
 
-TEST_CASE("Without history files, a store returns to a format that 0.5.0 reads",
-          "[kvstore][history]") {
+TEST_CASE("A hold moves the history from its files into the tables", "[kvstore][history]") {
   Machine machine = machine_with_value_files();
   overwrite(machine, "k", 300);
   must(machine.compact(20));
   const auto hash = hash_of(machine);
 
-  reopen_without_files(machine);
+  prepare_rollback(machine);
 
   CHECK(history_files_of(machine).empty());
   CHECK(machine.view()->position().format <= mvcc::kFormatWithValueFiles);
@@ -308,12 +301,13 @@ TEST_CASE("The way back waits for disk space, and a compaction needs none", "[kv
   overwrite(machine, "k", 20);
   machine.disk().set_capacity(std::uint64_t{32} << 20);
 
-  reopen_without_files(machine);
+  prepare_rollback(machine);
   CHECK(machine.view()->position().format == mvcc::kFormatWithHistoryFiles);
 
   if (GENERATE(false, true)) {
     machine.disk().set_capacity(std::uint64_t{1} << 30);
-    reopen_without_files(machine);
+    machine.reopen();
+    wait_until_idle(machine);
     CHECK(value_at(machine, "k", 5) == small_value(5));
   } else {
     overwrite(machine, "k", 1);

@@ -90,8 +90,7 @@ class Run {
   Run(std::size_t write_buffer_bytes,
       std::size_t step_bytes,
       const mvcc::ValueOptions& values,
-      const mvcc::HistoryOptions& history)
-      : history_(history) {
+      const mvcc::HistoryOptions& history) {
     machine_.set_value_options(values);
     machine_.set_history_options(history);
     machine_.set_write_buffer_bytes(write_buffer_bytes);
@@ -153,8 +152,6 @@ class Run {
       case Action::read:
         return compare(random);
       case Action::reopen:
-        history_.has_files = seed % 3 != 0;
-        machine_.set_history_options(history_);
         return reopen();
       case Action::restore:
         return restore(random);
@@ -379,7 +376,6 @@ class Run {
     compare(random);
   }
 
-  mvcc::HistoryOptions history_;
   Machine machine_;
   Model model_;
   std::uint64_t applied_ = 0;

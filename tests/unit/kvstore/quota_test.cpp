@@ -96,11 +96,9 @@ void start_with(Machine& machine, std::uint64_t quota_bytes) {
 TEST_CASE("Members that have applied the same log count the same", "[kvstore][quota]") {
   RandomRequests random(Catch::rngSeed());
   Machine batched = machine_with_value_files();
-  Machine in_tables;
-  in_tables.set_history_options({.has_files = false});
+  Machine in_tables;  // Its feature level allows no files.
   in_tables.set_step_bytes(1);
   in_tables.reopen();
-  allow_value_files(in_tables);
   for (int round = 1; round <= 400; ++round) {
     const std::vector<Command> batch = some_writes(random, batched.view()->revision());
     batched.apply(batch);

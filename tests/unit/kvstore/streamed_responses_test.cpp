@@ -26,11 +26,9 @@ class Twins {
     streamed.set_value_options(kSmallValueFiles);
     whole.set_step_bytes(step_bytes);
     whole.set_value_options({.separate_bytes = 1, .file_bytes = 3 * kLargeValueBytes});
-    in_tables_.set_value_options({.separate_bytes = kNoLimit});
-    in_tables_.set_history_options({.has_files = false});
     for (Machine* machine : machines_) {
       machine->reopen();
-      allow_value_files(*machine);
+      if (machine != &in_tables_) allow_value_files(*machine);
       for (std::int64_t lease = 1; lease <= 3; ++lease)
         must(machine->grant(lease));
     }

@@ -42,7 +42,7 @@ Result<bool> HistoryTrimmer::remove_compacted() {
 
 Result<void> HistoryTrimmer::maybe_convert() {
   const View::Position now = position_();
-  if (database_.history_options().has_files && now.allows_value_files()) return {};
+  if (now.allows_value_files()) return {};
   return move_into_tables(now.revision + 1, kFreeFilesForConversion);
 }
 

@@ -32,7 +32,7 @@ class HistoryTrimmer {
   /// Removes the blocks that are compacted. It does not read them, so they may be damaged. Returns
   /// whether there were any.
   [[nodiscard]] raftkit::Result<bool> remove_compacted();
-  /// Moves all blocks into the tables if the store must not keep history files.
+  /// Moves all blocks into the tables if a hold has lowered the feature level.
   [[nodiscard]] raftkit::Result<void> maybe_convert();
   /// Moves the blocks that exist now into the tables, which have each value once, as far as the
   /// disk has the space.

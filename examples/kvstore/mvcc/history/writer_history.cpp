@@ -19,9 +19,8 @@ bool Writer::fits_into_block(const KeyValueView& version) const {
 
 void Writer::record_put(const KeyValue& next, const KeyValue* previous) {
   RecordedPut put = {sub_, next.view(), previous != nullptr ? previous->info.mod_revision : 0, {}};
-  const bool is_recorded = database_->history_options().has_files &&
-                           position_.allows_value_files() && block_.has_room() &&
-                           fits_into_block(put.now);
+  const bool is_recorded =
+      position_.allows_value_files() && block_.has_room() && fits_into_block(put.now);
   if (is_recorded && previous != nullptr && fits_into_block(previous->view()) &&
       put.previous != put.revision() &&
       previous->info.version % database_->history_options().versions_per_anchor != 0)
