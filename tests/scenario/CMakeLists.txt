@@ -45,6 +45,8 @@ foreach(version IN LISTS RAFTKIT_RELEASES)
              NEEDS released_${version} shards $<TARGET_NAME_IF_EXISTS:replicated_sql>)
   endif()
 endforeach()
+scenario(quota_upgrade 1200 --jobs 3 --compressing ${RAFTKIT_RELEASE_0.6.0} --extending ${RAFTKIT_RELEASE_0.7.0}
+         NEEDS released_0.6.0 released_0.7.0)
 raftkit_test(cluster/outside_data
   NEEDS shards raftkit-ctl $<TARGET_NAME_IF_EXISTS:replicated_sql> $<TARGET_NAME_IF_EXISTS:sharded-word-count>
   COMMAND {shared}/released/check $<TARGET_FILE:kvstore>)

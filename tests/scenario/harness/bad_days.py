@@ -168,13 +168,17 @@ def snapshot_command(cluster: Cluster, *words: str, status: int = 0) -> str:
     return done.stdout
 
 
-def restore(cluster: Cluster, file: str, *flags: str) -> Member:
-    """Replaces the cluster by a new one with the data of `file`."""
+def restore_without_starting(cluster: Cluster, file: str, *flags: str) -> None:
     cluster.stop()
     for member in members_of(cluster):
         shutil.rmtree(cluster.data(member), ignore_errors=True)
         own = ("name", "data-dir", "initial-advertise-peer-urls", "initial-cluster", "initial-cluster-token")
         snapshot_command(cluster, "restore", file, *(f"--{name}={cluster.options(member)[name]}" for name in own), *flags)
+
+
+def restore(cluster: Cluster, file: str, *flags: str) -> Member:
+    """Replaces the cluster by a new one with the data of `file`."""
+    restore_without_starting(cluster, file, *flags)
     return start(cluster)
 
 
