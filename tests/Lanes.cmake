@@ -11,7 +11,7 @@ set(RAFTKIT_LANE_quick
 set(RAFTKIT_LONG_PARTS simulations faults upgrade packages seeds clusters older ways)
 set(RAFTKIT_PART_simulations "property/.*_fresh")
 set(RAFTKIT_PART_faults "cluster/(faults_long|witness_under_faults_3|placed_faults|placed_full_disks.*|kubernetes|.*_quarter)")
-set(RAFTKIT_PART_upgrade "cluster/mixed_versions" "cluster/(released_data|placed_upgrade)_${RAFTKIT_PREVIOUS_VERSION}")
+set(RAFTKIT_PART_upgrade "cluster/(mixed_versions|quota_upgrade)" "cluster/(released_data|placed_upgrade)_${RAFTKIT_PREVIOUS_VERSION}")
 set(RAFTKIT_PART_packages "package/(containers|on_bare_debian|outside_(queue|sqlite|metastore|respkv|workq|seats))")
 set(RAFTKIT_PART_seeds "property/(.*_model_large|.*_many.*)")
 set(RAFTKIT_PART_clusters

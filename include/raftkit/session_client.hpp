@@ -141,8 +141,7 @@ class Session {
   ///   unknown.
   /// - session_expired: The session has expired or was closed.
   /// - overloaded, at once: SessionOptions::max_unanswered sequence numbers are in use, counted
-  ///   from the oldest unanswered command. SessionClientOptions::max_waiting_bytes lets further
-  ///   commands wait instead.
+  ///   from the oldest unanswered command, and SessionClientOptions::max_waiting_bytes wait.
   /// - overloaded, after the last attempt: The node's queue stayed full, or other answers take up
   ///   SessionOptions::max_answer_bytes.
   /// - Those of Node::async_propose(), after the last attempt.

@@ -18,6 +18,16 @@ std::string first_of(const std::vector<GroupId>& groups) {
   return groups.size() > most ? text + ",..." : text;
 }
 
+void log_holders(LogSink& sink, const hub::HubStatus& status, const std::string& error) {
+  sink.log(LogLevel::warn,
+           "log_held",
+           "the log cannot be freed because some groups are not started, cannot "
+           "take snapshots or have stalled; start or erase them",
+           {{"groups", first_of(status.holding_log)},
+            {"log_bytes", std::to_string(status.log_bytes)},
+            {"error", error}});
+}
+
 }  // namespace
 
 void Engine::observe(const hub::HostEvent& event) {
@@ -38,16 +48,8 @@ void Engine::observe(const hub::HostEvent& event) {
     case Kind::log_has_room:
       if (phase_ != Phase::running || hub_.failure()) return;  // The held writes were given up.
       return log_sink_->log(LogLevel::info, "log_has_room", "the log has disk space again");
-    case Kind::log_held: {
-      const hub::HubStatus status = hub_.status();
-      return log_sink_->log(LogLevel::warn,
-                            "log_held",
-                            "the log cannot be freed because some groups are not started, cannot "
-                            "take snapshots or have stalled; start or erase them",
-                            {{"groups", first_of(status.holding_log)},
-                             {"log_bytes", std::to_string(status.log_bytes)},
-                             {"error", event.detail}});
-    }
+    case Kind::log_held:
+      return log_holders(*log_sink_, hub_.status(), event.detail);
     case Kind::disk_hung:
       return log_sink_->log(LogLevel::warn,
                             "log_hung",

@@ -16,8 +16,7 @@ from collections.abc import Callable
 
 from harness.api_client import expect_equal
 from harness.backups import restore_member
-from harness.bad_days import MIB, Member, ctl, restore, start
-from harness.cases import expect, run
+from harness.cases import run
 from harness.members import Cluster, etcdctl, wait_until
 from harness.releases import PREVIOUS_RELEASE, released_program
 from harness.traffic import Traffic
@@ -120,43 +119,6 @@ def two_sites_with_users_are_upgraded_rolled_back_and_restored(cluster: Cluster)
     expect_equal("the restored value", ask_kvstore(cluster, 0, "--user=root:r get large z --print-value-only"), large)
 
 
-def a_store_within_its_quota_stays_within_it(cluster: Cluster) -> None:
-    """The release has counted these values after their compression."""
-    def put_many(prefix: bytes, value: bytes) -> str:
-        puts = [{"request_put": {"key": b"%s/%d" % (prefix, part), "value": value}} for part in range(128)]
-        return member.post("kv/txn", success=puts)[1]
-
-    def all_take_puts() -> None:
-        for each in MEMBERS:
-            Member(cluster, each).wait_for_page("/readyz", 200)
-            Member(cluster, each).soon("kv/put", key=b"small")
-        expect_equal("the alarms", member.must("maintenance/alarm").get("alarms"), None)
-
-    newer, cluster.program = cluster.program, OLDER["kvstore"]
-    member = start(cluster, f"--quota-backend-bytes={16 * MIB}", "--snapshot-count=20", "--snapshot-catchup-entries=2")
-    cluster.terminate(2)
-    for number in range(220):
-        put_many(b"old%d" % number, bytes(900))
-        if number % 40 == 0:
-            ctl(cluster, 0, "defrag")
-            ctl(cluster, 1, "defrag")
-    member.soon("kv/put", key=b"small")
-    cluster.stop()
-    cluster.program = newer
-    cluster.start()
-    all_take_puts()
-    expect(cluster.log(2), "snapshot_restore")
-    ctl(cluster, 0, "defrag", "--cluster")
-    all_take_puts()
-    sizes = {int(Member(cluster, each).must("maintenance/status")["dbSizeInUse"]) // MIB for each in MEMBERS}
-    expect_equal("the MiB in use", sizes, {26})
-    ctl(cluster, 2, "snapshot", "save", f"{cluster.directory}/backup.db")
-    member = restore(cluster, f"{cluster.directory}/backup.db")
-    all_take_puts()
-    expect(cluster.log(0), "quota_extended")
-    wait_until("the quota is exceeded", lambda: "space exceeded" in put_many(os.urandom(8), os.urandom(4000)))
-
-
 def hosts_are_upgraded_and_rolled_back(cluster: Cluster) -> None:
     newer = use_example(cluster, "shards")
     cluster.flags = ["--groups=4", "--snapshot-count=10", "--snapshot-catchup-entries=2"]
@@ -204,7 +166,7 @@ def main() -> int:
     IS_PREVIOUS = commit == PREVIOUS_RELEASE
     OLDER.update((name, released_program(commit, name)) for name in ("kvstore", "shards", "replicated_sql"))
     return run([two_sites_with_users_are_upgraded_rolled_back_and_restored, hosts_are_upgraded_and_rolled_back,
-                a_store_within_its_quota_stays_within_it, sessions_and_a_backup_of_the_library_are_read],
+                sessions_and_a_backup_of_the_library_are_read],
                __doc__, "released_data.data", parents=[own])
 
 

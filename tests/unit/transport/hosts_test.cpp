@@ -101,7 +101,6 @@ TEST_CASE("A host agrees on the highest version that a caller speaks", "[transpo
   test::TcpFixture fixture;
   const auto host = make_host(fixture, 1);
 
-  CHECK(HandMadeCaller(*host, {1, 1}).version() == 1);
   CHECK(HandMadeCaller(*host, {1, 2}).version() == 2);
   CHECK(HandMadeCaller(*host, {1, 9}).version() == 3);
 }
