@@ -34,11 +34,13 @@ std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& o
   return out << printed.text;
 }
 
-/// This form is less specialized than a program's operator for the type. Without it, a program's
-/// operator for std::optional<NodeId> would call itself to print the NodeId.
+/// Without this form, a program's operator for std::optional<NodeId> would call itself to print the
+/// NodeId. It is less specialized than a program's operator for the type, and `volatile` makes it
+/// worse than one for all types.
 template <std::same_as<std::ostream> Stream, Printable Value>
-Stream& operator<<(Stream& out, const Value& value) {
-  return out << Printer<Value>::text_of(value);
+Stream& operator<<(Stream& out, const volatile Value& value) {
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast): the object is not volatile
+  return out << Printer<Value>::text_of(const_cast<const Value&>(value));
 }
 
 }  // namespace detail

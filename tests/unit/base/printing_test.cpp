@@ -3,6 +3,7 @@
 #include <ostream>
 #include <sstream>
 #include <string>
+#include <utility>
 
 #include <catch2/catch.hpp>
 
@@ -57,6 +58,33 @@ TEST_CASE("A program's operator for any stream takes precedence", "[base]") {
 }
 
 }  // namespace for_any_stream
+
+namespace for_many_types {
+
+template <class Value>
+concept HasText = requires(const Value& value) {
+  raftkit::to_string(value);
+};
+template <class Stream, HasText Value>
+Stream& operator<<(Stream& out, const Value& /*value*/) {
+  return out.put('t'), out;
+}
+template <class Stream>
+Stream&& operator<<(Stream&& out, const Error& /*error*/) {
+  return out.put('e'), std::forward<Stream>(out);
+}
+
+TEST_CASE("A program's operator for many types, or for temporary streams, takes precedence",
+          "[base]") {
+  std::ostringstream out;
+  const Error error = closed();
+
+  static_cast<std::ostream&>(out) << kNode << NodeId{1} << error << closed();
+
+  CHECK(out.str() == "ttee");
+}
+
+}  // namespace for_many_types
 
 namespace for_ostream {
 
