@@ -42,11 +42,8 @@ void async_poll_progress(Replica& replica,
     replica.request(
         member, question, [state, member](raftkit::error_code code, const raftkit::Bytes& reply) {
           ProgressAnswer answer;
-          if (code == raftkit::Errc::not_supported) {
-            state->present[member] = std::nullopt;
-          } else if (!code && parse(reply.span(), answer) && !answer.cannot_write()) {
+          if (!code && parse(reply.span(), answer) && !answer.cannot_write())
             state->present[member] = raftkit::Index{answer.applied()};
-          }
           state->count_reply();
         });
   }

@@ -3,16 +3,14 @@
 
 #include <functional>
 #include <map>
-#include <optional>
 #include <vector>
 
 #include "rpc/replica.hpp"
 
 namespace kvstore {
 
-/// The members that answered and can write, each with its applied index. A member of an earlier
-/// version does not report the index.
-using MemberProgress = std::map<raftkit::NodeId, std::optional<raftkit::Index>>;
+/// The members that answered and can write, each with its applied index.
+using MemberProgress = std::map<raftkit::NodeId, raftkit::Index>;
 
 /// Polls `members`, which may include this one. Calls `done` when all have answered or an election
 /// timeout has passed. Owner: the thread on which `replica` completes.

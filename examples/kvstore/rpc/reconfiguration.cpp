@@ -156,8 +156,7 @@ Reconfiguration promote_member(const ClusterView& cluster_view, NodeId id, raftk
   if (!cluster_view.membership.is_learner(id))
     return refused(StatusCode::failed_precondition, "can only promote a learner member");
   const auto found = cluster_view.present.find(id);
-  const std::uint64_t applied =
-      found == cluster_view.present.end() ? 0 : found->second.value_or(raftkit::Index{}).value;
+  const std::uint64_t applied = found == cluster_view.present.end() ? 0 : found->second.value;
   if (applied < newest.value - newest.value / 10) {
     return refused(StatusCode::failed_precondition,
                    "can only promote a learner member which is in sync with leader");
