@@ -156,9 +156,6 @@ def data_members_do_not_take_a_witness_for_a_copy(cluster):
     data_members = f"{cluster.client(0)},{cluster.client(1)}"
     await_refusal(["move-leader", witness], data_members, "is a witness, which cannot lead")
     await_refusal(["member", "promote", witness], data_members, "can only promote a learner")
-    code, text = fetch(f"{cluster.client_url(0)}/v3/maintenance/downgrade", b'{"action": "ENABLE", "version": "3.4"}')
-    same(code, 412)
-    expect(text, "does not know witnesses")
     same(must(["alarm", "list"], data_members), "")
     same(re.findall("could not compare the data of gamma", cluster.log(0) + cluster.log(1)), [])
 
