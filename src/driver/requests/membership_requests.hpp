@@ -75,7 +75,6 @@ class MembershipRequests {
 
   template <class Next>
   void when_up_to_date(ProposeHandler handler, Next next);
-  /// Errors: not_supported · peer_unreachable.
   /// Errors: not_caught_up.
   [[nodiscard]] Result<void> check_copies(const MembershipChange& change) const;
   void hand_over_and_change(MembershipChange change, ProposeHandler handler);
