@@ -163,8 +163,9 @@ void Replica::start_transfer(const SnapshotSlots::Wish& wish) {
   const auto follower = std::ranges::find(status.progress, wish.member, &ProgressStatus::node);
   const bool is_needed = follower != status.progress.end() &&
                          follower->match < driver_->retention().offered().last.index;
-  const bool is_wanted =
-      wish.term == driver::kRepairTerm || (is_needed && status.term == wish.term);
+  // A damaged member may have been removed, and its host is then unknown.
+  const bool is_wanted = wish.term == driver::kRepairTerm ? status.membership->contains(wish.member)
+                                                          : is_needed && status.term == wish.term;
   if (!current || !is_wanted) {
     static_cast<void>(context_.snapshots.end(wish.host));
     return input().snapshot_sent(wish.member, Errc::not_leader);

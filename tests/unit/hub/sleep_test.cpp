@@ -68,6 +68,40 @@ TEST_CASE("A request wakes its group at once, and no other group", "[hub][sleep]
   CHECK(hubs.at(2, 1).applied == Strings{"a"});
 }
 
+TEST_CASE("A follower that wakes gets no missed ticks while its leader's host is heard",
+          "[hub][sleep]") {
+  Hubs hubs({});
+  hubs.freeze(1);
+  hubs.tick(2);
+  const std::uint64_t before = hubs.at(2, 1).replica->driver().now();
+
+  hubs.read(2, 1);
+  hubs.settle();
+
+  CHECK(hubs.state(2, 1) == Hubs::State::awake);
+  CHECK(hubs.at(2, 1).replica->driver().now() == before);
+}
+
+TEST_CASE("A group sleeps after the removal of a damaged member that has waited for a state",
+          "[hub][sleep]") {
+  Hubs hubs({.hosts = 4, .tune_group = [](driver::DriverOptions& options) {
+               options.kind = StateMachineKind::on_disk;
+             }});
+  const Member damaged{.id = NodeId{44}, .host = NodeId{4}};
+  REQUIRE(hubs.succeeds(hubs.change(1, MemberOperation::make_learner, damaged)));
+  hubs.join(4, 1, 44);
+  REQUIRE(hubs.rest());
+  hubs.freeze(4);
+  hubs.at(2, 1).replica->input().receive(
+      {GroupId{1}, damaged.id, NodeId{2}, driver::kRepairTerm, HeartbeatResponse{0, Index{2}}});
+  REQUIRE_FALSE(hubs.at(2, 1).replica->driver().is_idle());
+
+  REQUIRE(hubs.succeeds(hubs.change(1, MemberOperation::remove, damaged)));
+  hubs.kill(4);
+
+  CHECK(hubs.within(20 * kTimeoutTicks, [&] { return hubs.state(2, 1) == Hubs::State::asleep; }));
+}
+
 TEST_CASE("A leader stays awake until it has been quiet for a whole tick", "[hub][sleep]") {
   Hubs hubs({});
 
