@@ -14,14 +14,14 @@ class CheckFailed : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-[[noreturn]] inline void fail(const std::string& message) {
-  throw CheckFailed(message);
-}
+/// Nothing wrong has happened, but the cluster does not recover or answer.
+class NoConvergence : public CheckFailed {
+ public:
+  using CheckFailed::CheckFailed;
+};
 
-/// Throws unless `condition` holds, with all of `parts` in the message.
 template <class... Parts>
-void require(bool condition, const Parts&... parts) {
-  if (condition) return;
+[[nodiscard]] std::string message_from(const Parts&... parts) {
   std::string message;
   const auto add = [&](const auto& part) {
     using std::to_string;
@@ -32,7 +32,23 @@ void require(bool condition, const Parts&... parts) {
     }
   };
   (add(parts), ...);
-  fail(message);
+  return message;
+}
+
+[[noreturn]] inline void fail(const std::string& message) {
+  throw CheckFailed(message);
+}
+
+/// A check of safety. Throws unless `condition` holds, with all of `parts` in the message.
+template <class... Parts>
+void require(bool condition, const Parts&... parts) {
+  if (!condition) fail(message_from(parts...));
+}
+
+/// The same for a check of convergence.
+template <class... Parts>
+void require_convergence(bool condition, const Parts&... parts) {
+  if (!condition) throw NoConvergence(message_from(parts...));
 }
 
 }  // namespace raftkit::testing

@@ -113,7 +113,7 @@ constexpr const char* kUsage =
                    [--restore] [--groups] [--owned] [--witness] [--damage] [--unequal] [--placed]
        raftkit-sim --seeds N [--first S | --fresh] [--jobs J] [--nodes N] [--seconds T]
                    [--rate R] [--restore] [--groups] [--owned] [--witness] [--damage] [--unequal]
-                   [--placed]
+                   [--placed] [--vary]
        raftkit-sim --plan FILE-OR-DIRECTORY [--verbose] [--until-event E] [--history FILE] [--html FILE]
        raftkit-sim --seed S | --plan FILE --shrink FILE
        raftkit-sim --check FILE [--html FILE]
@@ -142,6 +142,7 @@ everything. A run follows from its seed.
   --damage         damages the states and snapshots of replicas, and requires their repair
   --witness        simulates groups in two sites with a witness, and prints for how long the loss
                    of a site stops writes
+  --vary           each seed of --seeds draws --witness, --damage, --unequal and --restore for itself
   --verbose        a line per event: its number, time, node and what happened
   --until-event E  ends the run there; the events are those that --verbose counts
   --marks          prints how often each rare situation happened
@@ -156,7 +157,10 @@ everything. A run follows from its seed.
                    wrong, and what happened around it
   --help
 
-Exit status: 0 all is well, 1 something is wrong, 2 the command line or a file is.
+A violation of safety or of convergence fails the run. Missed budgets fail only a run of at least 400
+seeds, if more than 1 % of them miss one.
+
+Exit status: 0 the run passes, 1 it fails, 2 the command line or a file is wrong.
 )";
 
 struct Arguments {
@@ -172,6 +176,7 @@ struct Arguments {
   bool verbose = false;
   bool marks = false;
   bool groups = false;
+  bool varies = false;
   testing::SimulationOptions layout;  // with only the options of kSimLayouts
   std::string history;
   std::string check;
@@ -231,6 +236,15 @@ void refuse_what_would_be_ignored(const std::vector<std::string>& given) {
       {"--placed", {"--plan", "--check", "--witness", "--damage", "--unequal", "--restore"}},
       {"--witness", {"--plan", "--check"}},
       {"--damage", {"--plan", "--check", "--restore"}},
+      {"--vary",
+       {"--seed",
+        "--plan",
+        "--check",
+        "--placed",
+        "--witness",
+        "--damage",
+        "--unequal",
+        "--restore"}},
       {"--first", {"--fresh"}}};
   const auto has = [&](std::string_view option) {
     return std::find(given.begin(), given.end(), option) != given.end();
@@ -276,6 +290,8 @@ Arguments parse(const std::vector<std::string>& words) {
       arguments.verbose = true;
     } else if (option == "--marks") {
       arguments.marks = true;
+    } else if (option == "--vary") {
+      arguments.varies = true;
     } else if (option == "--groups") {
       arguments.groups = true;
     } else if (layout != testing::kSimLayouts.end()) {
@@ -314,6 +330,25 @@ Arguments parse(const std::vector<std::string>& words) {
   }
   validate(arguments);
   return arguments;
+}
+
+/// Returns the arguments with the flags that this seed draws.
+Arguments varied(Arguments arguments, std::uint64_t seed) {
+  if (!arguments.varies) return arguments;
+  base::Random random(seed ^ 0xf1a9);
+  testing::SimulationOptions& layout = arguments.layout;
+  const bool fits_witness =
+      arguments.nodes == 0 || (arguments.nodes >= 3 && arguments.nodes % 2 == 1);
+  layout.witness = random.below(100) < 35 && fits_witness;
+  layout.damage = random.below(100) < 30;
+  layout.unequal = random.below(100) < 35;
+  layout.back_up_and_restore = random.below(100) < 10 && !layout.damage;
+  return arguments;
+}
+
+std::string failure_of(const testing::SimulationReport& report) {
+  return "FAILED: " + report.failure.value_or("") +
+         "\n  class: " + (report.has_failed_to_converge ? "convergence" : "safety");
 }
 
 testing::SimulationOptions options_for(const Arguments& arguments, std::uint64_t seed) {
@@ -450,13 +485,15 @@ int run_one(const Arguments& arguments) {
     marks.add(report.marks);
     marks.print_table();
   }
+  for (const std::string& each : report.missed_budgets)
+    std::cout << "missed budget: " << each << '\n';
   if (!report.failure && !arguments.plan.empty() && !arguments.until_event)
     report.failure = read_plan(arguments.plan).unmet(report);
   if (!report.failure) {
     std::cout << (arguments.until_event ? "stopped before the end\n" : "passed\n");
     return 0;
   }
-  std::cout << "FAILED: " << *report.failure << '\n';
+  std::cout << failure_of(report) << '\n';
   return 1;
 }
 
@@ -545,11 +582,15 @@ class Summary {
     unknown_ += report.unknown;
     incomplete_ += report.is_history_complete ? 0 : 1;
     simulated_ += report.simulated;
+    const std::string command = command_for(varied(arguments_, seed), seed);
     if (report.failure) {
       ++failed_;
-      std::cout << "\rFAILED: " << *report.failure << "\n  " << command_for(arguments_, seed)
-                << '\n';
+      std::cout << '\r' << failure_of(report) << "\n  " << command << '\n';
     }
+    if (!report.missed_budgets.empty()) ++over_budget_;
+    for (const std::string& each : report.missed_budgets)
+      std::cout << "\rmissed budget: " << each.substr(0, each.find('\n')) << "\n  " << command
+                << '\n';
     const auto now = std::chrono::steady_clock::now();
     const bool is_watched = isatty(STDOUT_FILENO) != 0;
     if (now - last_line_ < std::chrono::seconds(is_watched ? 1 : 30)) return;
@@ -578,13 +619,16 @@ class Summary {
                 << gaps_[gaps_.size() / 2].first << " ms (median), at most " << gaps_.back().first
                 << " ms (seed " << gaps_.back().second << ")\n";
     }
-    if (arguments_.layout.back_up_and_restore)
-      std::cout << restored_ << " clusters restored from a backup\n";
+    if (restored_ > 0) std::cout << restored_ << " clusters restored from a backup\n";
     if (arguments_.marks) marks_.print_table();
     marks_.print_summary();
     std::cout << "traces " << std::hex << traces_ << std::dec << '\n';
     std::cout << seeds_ - failed_ << " seeds passed, " << failed_ << " failed\n";
-    return failed_ == 0 ? 0 : 1;
+    constexpr std::uint64_t fewest_seeds = 400;
+    const bool are_too_many = seeds_ >= fewest_seeds && 100 * over_budget_ > seeds_;
+    std::cout << (are_too_many ? "FAILED: " : "") << over_budget_ << " of " << seeds_
+              << " seeds missed a budget" << (are_too_many ? ", which is more than 1 %\n" : "\n");
+    return failed_ == 0 && !are_too_many ? 0 : 1;
   }
 
  private:
@@ -615,6 +659,7 @@ class Summary {
   std::mutex mutex_;  // guards everything below
   std::uint64_t seeds_ = 0;
   std::uint64_t failed_ = 0;
+  std::uint64_t over_budget_ = 0;
   std::uint64_t events_ = 0;
   std::uint64_t faults_ = 0;
   std::uint64_t progress_checks_ = 0;
@@ -634,14 +679,14 @@ class Summary {
 
 int run_many(const Arguments& arguments) {
   std::cout << "seeds " << arguments.first << " to " << arguments.first + arguments.seeds - 1
-            << ", " << arguments.duration() << " simulated seconds of faults each\n";
+            << '\n';
   Summary summary(arguments);
   std::atomic<std::uint64_t> next = arguments.first;
   const auto work = [&] {
     while (true) {
       const std::uint64_t seed = next++;
       if (seed - arguments.first >= arguments.seeds) return;
-      summary.add(seed, testing::simulate(options_for(arguments, seed)));
+      summary.add(seed, testing::simulate(options_for(varied(arguments, seed), seed)));
     }
   };
   // With one job there is no other thread, and std::shared_ptr counts without atomic operations.

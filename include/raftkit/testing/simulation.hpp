@@ -232,7 +232,7 @@ struct SimulationOptions {
   std::size_t nodes = 3;
   /// Of the faults. After it everything heals, or with odd seeds everything but a few voters that
   /// stay dead, mute or deaf, and the cluster must come to itself again. The run ends when each
-  /// client has had 50 answers per minute of it on average, or fails after two more minutes.
+  /// client has had 50 answers per minute of it on average.
   std::chrono::milliseconds duration{60'000};
   /// The faults of the run. Without a value, make_fault_plan() draws them for these options.
   std::optional<SimFaultPlan> faults = std::nullopt;
@@ -355,8 +355,8 @@ struct SimulationOptions {
 
 /// What became of it.
 struct SimulationReport {
-  /// The first thing that must not happen, most often after the name of the property; none: all is
-  /// well.
+  /// The first violation of safety or of convergence, most often after the name of the property;
+  /// none: the run has passed.
   std::optional<std::string> failure;
   std::uint64_t events = 0;
   std::uint64_t trace_hash = 0;  ///< equal for equal runs
@@ -384,6 +384,12 @@ struct SimulationReport {
   std::uint64_t progress_checks = 0;
   /// For how long each loss of a site stopped the writes of a group that was in step.
   std::vector<std::chrono::milliseconds> write_gaps = {};
+  /// Whether `failure` says only that the cluster has not recovered or answered. Otherwise it is a
+  /// violation of safety.
+  bool has_failed_to_converge = false;
+  /// The budgets that the run has missed: a late answer, a needless election, an uneven balance.
+  /// They are no failure. More than 1 % of many runs should not miss any.
+  std::vector<std::string> missed_budgets = {};
 };
 
 /// Runs the cluster: the production runtime, hub, driver, core, stores and links on simulated
@@ -392,9 +398,9 @@ struct SimulationReport {
 /// promised that is not durable, equal answers everywhere; of the built-in clients:
 /// linearizability, nothing applied that was refused, nothing applied twice, in some runs although
 /// clients propose until they are answered (then they have sessions); after the faults: a leader, a
-/// commit and an answer to everybody in time, and equal states. With even seeds and a random plan,
-/// or a plan that has `hung_leader`, the leader then hangs once more, and the other members must go
-/// on serving.
+/// commit and an answer to everybody, the timed commands that are due, and equal states. With even
+/// seeds and a random plan, or a plan that has `hung_leader`, the leader then hangs once more, and
+/// the other members must go on serving.
 ///
 /// Deterministic, as long as the state machine is. What that throws becomes
 /// the failure. Blocks; no threads: `async_sync` must complete on the thread that calls it.

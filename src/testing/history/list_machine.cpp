@@ -10,6 +10,7 @@ namespace raftkit::testing {
 namespace {
 
 constexpr std::size_t kCommandBytes = 9;
+constexpr std::uint64_t kFirstTimedNumber = std::uint64_t{1} << 50U;
 
 void put(std::byte* to, std::uint64_t number) {
   std::memcpy(to, &number, sizeof number);
@@ -86,10 +87,31 @@ void ListMachine::apply(std::span<const Command> commands, EntryId last, std::sp
     ListValue& list = state_.lists[command->key];
     list.append(command->number);
     results[i] = encode(list);
+    if (has_timer_) review_deadline(*command, commands[i].cluster_time);
   }
   state_.applied = last.index;
   // As a store that writes its buffer out whenever it likes.
   if (disk_ != nullptr && random_.below(4) == 0) disk_->durable = state_;
+}
+
+/// Every second timed command sets another deadline, so the timer ends soon after the clients.
+void ListMachine::review_deadline(const ListCommand& command, std::uint64_t time) {
+  constexpr std::uint64_t longest_wait = 6'000;
+  const std::uint64_t hash = state_.lists.at(command.key).hash;
+  const std::uint64_t next = time + 1 + hash / 2 % longest_wait;
+  if (command.number >= kFirstTimedNumber) {
+    if (state_.deadline == 0 || time < state_.deadline)
+      throw std::runtime_error("timers: a timed command comes before its deadline");
+    state_.deadline = hash % 2 == 0 ? next : 0;
+  } else if (command.key != kSpareList && (state_.deadline == 0 || next < state_.deadline)) {
+    state_.deadline = next;
+  }
+}
+
+std::optional<TimedCommand> ListMachine::next_timed_command() const {
+  if (state_.deadline == 0) return std::nullopt;
+  const ListCommand command{kSpareList, kFirstTimedNumber + state_.lists[kSpareList].length};
+  return TimedCommand{state_.deadline, command.encode(0)};
 }
 
 void ListMachine::async_sync(std::function<void(Result<Index>)> done) {
@@ -105,6 +127,7 @@ Result<std::unique_ptr<SnapshotSource>> ListMachine::capture(const SnapshotMeta&
                                 std::fill(bytes.begin(), bytes.end(), std::byte{0});
                                 std::memcpy(bytes.data(), state_.lists.data(), sizeof state_.lists);
                                 if (has_digest_) put(&bytes[sizeof state_.lists], state_.deviation);
+                                if (has_timer_) put(&bytes[deadline_offset()], state_.deadline);
                               }));
 }
 
@@ -116,6 +139,8 @@ Result<std::unique_ptr<SnapshotSink>> ListMachine::restore(const SnapshotMeta& m
     std::memcpy(state_.lists.data(), content.data(), sizeof state_.lists);
     if (has_digest_)
       std::memcpy(&state_.deviation, &content[sizeof state_.lists], sizeof state_.deviation);
+    if (has_timer_)
+      std::memcpy(&state_.deadline, &content[deadline_offset()], sizeof state_.deadline);
     state_.is_spoiled = false;
     state_.applied = index;
     if (disk_ != nullptr) disk_->durable = state_;

@@ -59,6 +59,7 @@ class ListMachine final : public StateMachine {
     Index applied;
     Lists lists;
     std::uint64_t deviation = 0;  ///< a part of the state that no answer shows
+    std::uint64_t deadline = 0;   ///< of the timer, or 0
     bool is_spoiled = false;
   };
   /// What a state machine on disk finds when its process starts again.
@@ -84,6 +85,10 @@ class ListMachine final : public StateMachine {
   [[nodiscard]] Result<Bytes> answer_query(const Bytes& query) const override;
   [[nodiscard]] bool answers_queries_in_parallel() const override { return has_parallel_queries_; }
 
+  /// The command appends to the spare list. Its number follows from that list's length, so a timer
+  /// that fires twice appends one number twice.
+  [[nodiscard]] std::optional<TimedCommand> next_timed_command() const override;
+
   /// From now on, calls report damage when they happen to read it.
   void spoil();
   void diverge();
@@ -93,6 +98,8 @@ class ListMachine final : public StateMachine {
   void fail_restores_while(const std::uint32_t& faults) { restore_faults_ = &faults; }
   void set_newest_version(std::uint32_t version) { newest_version_ = version; }
   void set_parallel_queries(bool are_parallel) { has_parallel_queries_ = are_parallel; }
+  /// The clients' commands set a deadline, or make it earlier. It needs sessions with a clock.
+  void set_timer(bool has_timer) { has_timer_ = has_timer; }
   /// Each snapshot has that many bytes more.
   void set_padding(std::size_t bytes) { padding_ = bytes; }
   static constexpr const char* kInjectedFault = "an injected fault";
@@ -101,14 +108,19 @@ class ListMachine final : public StateMachine {
 
  private:
   [[nodiscard]] std::size_t snapshot_bytes() const {
-    return sizeof state_.lists + (has_digest_ ? sizeof state_.deviation : 0) + padding_;
+    return deadline_offset() + (has_timer_ ? sizeof state_.deadline : 0) + padding_;
   }
+  [[nodiscard]] std::size_t deadline_offset() const {
+    return sizeof state_.lists + (has_digest_ ? sizeof state_.deviation : 0);
+  }
+  void review_deadline(const ListCommand& command, std::uint64_t time);
 
   Disk* disk_;
   base::Random random_;
   bool has_digest_;
   State state_;
   bool is_failing_ = false;
+  bool has_timer_ = false;
   bool has_parallel_queries_ = false;
   const std::uint32_t* restore_faults_ = nullptr;
   std::uint32_t newest_version_ = 0;

@@ -102,6 +102,7 @@ void SimClients::give_up_later(std::uint64_t id) {
   world_.trace.note(pending.operation.input.number ? "append" : "read", pending.node, id);
   // A placed host answers by itself when SessionClientOptions::retry_for has passed.
   world_.clock.after(seconds(options_.placed ? 45 : 15), [this, id] {
+    ++world_.client_alarms;
     if (!is_stopped_ && pending_.contains(id)) became_unknown(id);
   });
 }
@@ -170,10 +171,10 @@ void SimClients::propose(std::uint64_t id, SimReplica& node, std::uint64_t numbe
                                    node.driver().takes_requests() && node.driver().is_sound() &&
                                    node.driver().term() == pending.term &&
                                    node.driver().status().commit <= last;
-        require(code != Errc::commit_unknown || !is_on_its_way || world_.now() >= end,
-                "patience: ",
-                node.id(),
-                " gives up a command that is still on its way");
+        world_.expect(code != Errc::commit_unknown || !is_on_its_way || world_.now() >= end,
+                      "patience: ",
+                      node.id(),
+                      " gives up a command that is still on its way");
         if (code) return failed(id, code);
         if (options_.command) return succeeded(id, proposed.index, {}, proposed.result);
         const auto answer = decode_session_answer(proposed.result);
@@ -234,12 +235,8 @@ SimClients::Pending SimClients::take(std::uint64_t id) {
   world_.last_group = group_.id;
   Pending pending = std::move(pending_.at(id));
   pending_.erase(id);
-  // A command without a session cannot be sent twice, so it waits where it is until it times out.
-  const bool is_bound = pending.operation.input.number && !group_.has_sessions;
-  const SimTime wait =
-      is_bound ? seconds(5) + 2 * world_.settings.node.election_timeout : seconds(0);
   if (world_.placement != nullptr)
-    world_.placement->check_delay(group_, pending.node, SimTime(pending.operation.call), wait);
+    world_.placement->check_delay(group_, pending.node, SimTime(pending.operation.call));
   plan_next(pending.client);
   return pending;
 }

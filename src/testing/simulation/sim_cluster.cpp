@@ -1,6 +1,7 @@
 #include "testing/simulation/sim_cluster.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <string>
 
@@ -33,6 +34,7 @@ void SimCluster::run() {
     finish();
   } catch (const CheckFailed& failure) {
     report_.failure = failure.what();
+    report_.has_failed_to_converge = dynamic_cast<const NoConvergence*>(&failure) != nullptr;
   } catch (const std::exception& thrown) {
     report_.failure = std::string("state machine: exception: ") + thrown.what();
   }
@@ -118,7 +120,10 @@ void SimCluster::apply(const SimFaultStep& step) {
   allow_leaders(step.fault);
   if (!faults_.apply(step)) return;
   ++report_.faults;
-  if (step.fault != SimFault::lose_site || !promises_short_gap()) return;
+  if (step.fault != SimFault::lose_site ||
+      world_.marks.excuses(!promises_short_gap(),
+                           "excuse: a site is lost under unusual conditions"))
+    return;
   faults_.hold([&] {
     for (const milliseconds gap : require_progress(world_, 3 * timeout, "write gap"))
       report_.write_gaps.push_back(gap);
@@ -148,13 +153,16 @@ void SimCluster::check_leaders() {
   const std::size_t leaders = group.checks.oracle().leaders();
   if (!most_leaders_ && world_.path_faults == 0 && group.settled_leader() != nullptr)
     most_leaders_ = leaders;
-  require(!most_leaders_ || leaders <= *most_leaders_,
-          "liveness: ",
-          leaders,
-          " leaders in ",
-          std::chrono::duration_cast<milliseconds>(world_.now()).count(),
-          " ms, and the faults explain no more than ",
-          most_leaders_.value_or(0));
+  if (!most_leaders_ || leaders <= *most_leaders_) return;
+  const std::string complaint = message_from("elections: ",
+                                             leaders,
+                                             " leaders in ",
+                                             world_.now() / milliseconds(1),
+                                             " ms, and the faults explain no more than ",
+                                             *most_leaders_);
+  // Without any fault, a cluster that changes its leader has not settled.
+  require_convergence(faults_.kinds() > 0, complaint);
+  world_.miss_budget(complaint);
 }
 
 void SimCluster::allow_leaders(SimFault fault) {
@@ -218,6 +226,8 @@ void SimCluster::count() {
   report_.fault_kinds = std::max<std::uint64_t>(report_.fault_kinds, faults_.kinds());
   report_.has_left_model =
       report_.has_left_model || faults_.has_left_model() || world_.has_lost_last_copy;
+
+  std::ranges::copy(world_.missed_budgets, std::back_inserter(report_.missed_budgets));
 
   report_.marks.resize(kMarks.size());
   const auto add = [this](const SimMarks& marks) {

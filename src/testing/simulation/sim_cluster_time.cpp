@@ -47,15 +47,11 @@ void SimClusterTime::applied(const driver::ApplyBatch& batch) {
   appended_at_.erase(appended_at_.begin(), appended_at_.lower_bound({checked_ + 1, Term()}));
 }
 
-void SimClusterTime::require_kept(const Stamp& earlier, SimTime loss) const {
+milliseconds SimClusterTime::lost_since(const Stamp& earlier) const {
   constexpr std::int64_t slowest_percent = 90;
   const Stamp last = latest_.value_or(earlier);
-  const std::int64_t lost = time_at(earlier, last.true_time, slowest_percent) -
-                            static_cast<std::int64_t>(last.cluster_time);
-  require(milliseconds(lost) <= loss,
-          "time: the group has lost ",
-          lost,
-          " ms, although a replica has run all the time");
+  return milliseconds(time_at(earlier, last.true_time, slowest_percent) -
+                      static_cast<std::int64_t>(last.cluster_time));
 }
 
 }  // namespace raftkit::testing

@@ -22,8 +22,8 @@ class SimClusterTime {
   void appended(const PersistBatch& batch, Term term, SimTime now);
   /// Requires that the time has not outrun the fastest clock since any earlier command.
   void applied(const driver::ApplyBatch& batch);
-  /// Requires that the time has kept up with the slowest clock since `earlier`, but for `loss`.
-  void require_kept(const Stamp& earlier, SimTime loss) const;
+  /// Returns by how much the latest command is behind the slowest clock that showed `earlier`.
+  [[nodiscard]] milliseconds lost_since(const Stamp& earlier) const;
 
   /// Returns the stamp of the last command that was applied.
   [[nodiscard]] const std::optional<Stamp>& latest() const { return latest_; }

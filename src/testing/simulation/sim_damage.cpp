@@ -67,7 +67,7 @@ bool can_get_state(const SimReplica* replica, const std::vector<SimReplica*>& so
   const SimReplica* leader = replica->group().leader();
   if (leader == nullptr) {
     return std::ranges::none_of(replica->group().members(), [](const SimReplica* each) {
-      return each->driver().repairs().lacks_entries();
+      return each->is_up() && each->driver().repairs().lacks_entries();
     });
   }
   return has_sound_state(leader) ||
@@ -102,6 +102,12 @@ void note_damage(SimGroup& group) {
 
 bool is_beyond_repair(const SimGroup& group) {
   std::vector<SimReplica*> damaged = group.members();
+  // A newcomer that lags has nothing to give, and only a working leader could invite it.
+  std::erase_if(damaged, [&](const SimReplica* each) {
+    if (each->is_up() || group.membership().is_voter(each->id())) return false;
+    return each->host().log().member_of(group.id) != each->id() || log_of(each).empty() ||
+           log_of(each).back().id.index < group.checks.oracle().last_chosen();
+  });
   if (!std::ranges::all_of(damaged, &SimReplica::is_up)) return false;
   std::erase_if(damaged,
                 [](const SimReplica* each) { return !each->driver().repairs().is_damaged(); });

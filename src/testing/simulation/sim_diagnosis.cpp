@@ -61,8 +61,8 @@ void SimDiagnosis::check_faults_are_seen() {
     const std::string fault = fault_of(group, view);
     world_.marks.hit_if(!fault.empty(), "diagnosis: a fault is seen");
     if (!fault.empty() && !is_unwell)
-      fail("diagnosis: host " + to_string(asked.id()) + " lists no problem, although " + fault +
-           world_.describe());
+      world_.miss_budget("diagnosis: host " + to_string(asked.id()) +
+                         " lists no problem, although " + fault + world_.describe());
   }
 }
 

@@ -66,11 +66,11 @@ void SimDisks::check_move(const SimGroup& group, SimHost& target) const {
       bytes += bytes_of(id, measured);
   }
   world_.marks.hit("placement: a move to a small disk is checked");
-  require(bytes <= *world_.settings.disk_bytes + target.disk_share,
-          "room: the move of group ",
-          group.id.value,
-          " would fill the disk of host ",
-          target.id());
+  world_.expect(bytes <= *world_.settings.disk_bytes + target.disk_share,
+                "room: the move of group ",
+                group.id.value,
+                " would fill the disk of host ",
+                target.id());
 }
 
 }  // namespace raftkit::testing

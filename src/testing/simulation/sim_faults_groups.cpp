@@ -230,7 +230,6 @@ bool SimFaults::strike_sites(const Target& target) {
         if (host->site() != site) continue;
         host->faults.slowest_write = milliseconds(100U << target.b % 3);
         count(host->faults.hung_disk, target.lasts);
-        host->faults.had_slow_disk = true;
         count(host->faults.slow_disk, target.lasts + seconds(2));
       }
       return true;

@@ -163,19 +163,15 @@ bool SimFaults::strike_disk(const Target& target) {
   switch (target.fault) {
     case SimFault::slow_disk:
       host.faults.slowest_write = milliseconds(2 + target.b % 1500);
-      host.faults.had_slow_disk = true;
       count(host.faults.slow_disk, target.lasts);
       return true;
     case SimFault::crawling_disk:
-      host.faults.had_slow_disk = true;
       count(host.faults.crawling_disk, target.lasts);
       return true;
     case SimFault::hung_disk:
-      host.faults.had_slow_disk = true;
       count(host.faults.hung_disk, target.lasts);
       return true;
     case SimFault::hung_leader:
-      if (target.b % 2 == 0) host.faults.had_slow_disk = true;
       if (target.b % 2 != 0) world_.delay_captures(target.lasts);
       count(target.b % 2 == 0 ? host.faults.hung_disk : target.in.leader()->faults.blocked,
             target.lasts);

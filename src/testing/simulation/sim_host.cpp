@@ -146,7 +146,8 @@ Result<void> SimHost::start_node() {
   StateMachine& machine = replica.state_machine();
   if (options.seed) {  // For a single Node, launch() does this.
     const SnapshotMeta& first = replica.group().first;
-    static_cast<void>(options.seed()->install(machine, first));
+    if (const auto installed = options.seed()->install(machine, first); !installed)
+      return installed.error();
     if (auto begun = driver::bootstrap_from_seed(log_, **snapshots, machine, {}, first); !begun)
       return begun;
   }
@@ -246,10 +247,15 @@ void SimHost::end_process() {
 
 void SimHost::require_disk_fault(const Error& error, Stage stage) {
   if (world_.images != nullptr && SimImages::is_verdict(error)) return;
-  const auto is_last_copy = [](const auto& each) {
+  if (stage == Stage::starting && error.message().ends_with(ListMachine::kInjectedFault)) return;
+  const auto is_last_copy = [this](const auto& each) {
     const SimGroup& group = each.second->group();
+    const ClusterOracle& oracle = group.checks.oracle();
     return group.is_damaged && std::ranges::all_of(group.members(), [&](const SimReplica* other) {
-             return other == each.second || other->is_witness();
+             // The lost entries may be the only trace of a member that has published nothing.
+             return other == each.second || other->is_witness() ||
+                    world_.marks.excuses(!oracle.store_at(oracle.last_chosen(), other->id()),
+                                         "excuse: a damaged log has lost a newcomer");
            });
   };
   if (error == Errc::corrupt_data && std::ranges::any_of(current_, is_last_copy)) {
@@ -393,10 +399,10 @@ void SimHost::before_tick() {
 void SimHost::after_turn(std::size_t awake_before) {
   const hub::Hub& hub = engine().hub();
   // One group may wake on each tick, however many are awake.
-  require(hub.awake_groups() <= std::max(awake_before + 1, world_.settings.host.max_waking),
-          "waking: host ",
-          id_,
-          " wakes more groups from its queue than max_waking allows");
+  world_.expect(hub.awake_groups() <= std::max(awake_before + 1, world_.settings.host.max_waking),
+                "waking: host ",
+                id_,
+                " wakes more groups from its queue than max_waking allows");
   if (!hub.failure() || run_->is_stopping) return;
   require_disk_fault(*hub.failure(), Stage::running);
   stop();

@@ -93,10 +93,9 @@ class SimHost final : private runtime::EngineTracer {
     std::uint32_t slow_disk = 0;      ///< a write takes up to `slowest_write`
     std::uint32_t crawling_disk = 0;  ///< every write takes more than an election timeout
     SimTime slowest_write{0};
-    SimTime resumed_at{0};       ///< after the last pause
-    bool had_slow_disk = false;  ///< one of the two, or a hang, has struck at any time
-    bool is_lost = false;        ///< its disk is gone or damaged, so another host takes its place
-    bool is_forsaken = false;    ///< it stays down, mute or deaf after the other faults
+    SimTime resumed_at{0};     ///< after the last pause
+    bool is_lost = false;      ///< its disk is gone or damaged, so another host takes its place
+    bool is_forsaken = false;  ///< it stays down, mute or deaf after the other faults
   };
 
   SimHost(SimWorld& world, NodeId id, Site site, Kind kind);

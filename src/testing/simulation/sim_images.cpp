@@ -278,7 +278,7 @@ void SimImages::mount_late(bool begins_empty) {
     --host->faults.down;
   write_for(seconds(10));
   for (auto& [id, group] : world_.groups)
-    require_service(group, " does not serve after a restart");
+    require_service(group, "a member does not serve after a restart");
 
   std::vector<SimHost::Image> own;
   for (SimHost* host : hosts_) {
@@ -289,7 +289,7 @@ void SimImages::mount_late(bool begins_empty) {
   }
   write_for(seconds(10));
   for (auto& [id, group] : world_.groups)
-    require_service(group, " does not serve with the wrong disk");
+    require_service(group, "a member does not serve with the wrong disk");
 
   for (std::size_t place = 0; place < hosts_.size(); ++place) {
     restore(*hosts_[place], own[place]);
@@ -297,7 +297,7 @@ void SimImages::mount_late(bool begins_empty) {
     write_for(milliseconds(world_.random.below(5'000)));
   }
   for (auto& [id, group] : world_.groups)
-    require_service(group, " does not serve, although every member has its own disk back");
+    require_service(group, "a member does not serve, although every member has its own disk back");
   world_.marks.hit("images: own disks back");
 }
 
@@ -432,7 +432,7 @@ std::map<NodeId, ListValue> SimImages::read_everywhere(SimGroup& group) {
 void SimImages::compare_those_that_serve(SimGroup& group) {
   const auto seen = read_everywhere(group);
   const auto is_judged = [&](const auto& each) { return each.first->group().id == group.id; };
-  require(
+  require_convergence(
       !seen.empty() || world_.is_cut_short() ||
           world_.marks.excuses(is_bystander_ahead(group),
                                "excuse: only a member that cannot lead is up to date") ||
@@ -460,12 +460,11 @@ void SimImages::require_service(SimGroup& group, const char* otherwise) {
   std::erase_if(silent, [](const SimReplica* each) {
     return each->is_witness() || each->host().faults.down > 0;
   });
-  for (int round = 0; round < 8 && !silent.empty(); ++round) {
-    const auto seen = read_everywhere(group);
+  world_.await(seconds(40), otherwise, [&] {
+    const auto seen = silent.empty() ? std::map<NodeId, ListValue>() : read_everywhere(group);
     std::erase_if(silent, [&](const SimReplica* each) { return seen.contains(each->id()); });
-  }
-  for (const SimReplica* each : silent)
-    require(world_.is_cut_short(), "images: ", each->id(), otherwise, world_.describe());
+    return silent.empty();
+  });
 }
 
 /// Nodes 1 and 3 commit an entry, and node 1 loses it. Unless node 3 is heard in time, node 1 then
@@ -512,7 +511,7 @@ void SimImages::check_intact_quorums() {
               member->id(),
               " has stopped, although it belongs to a quorum that has lost nothing",
               world_.describe());
-    require_service(group, " does not serve with a quorum that has lost nothing");
+    require_service(group, "a member does not serve with a quorum that has lost nothing");
     world_.marks.hit("images: intact quorum serves");
   }
 }

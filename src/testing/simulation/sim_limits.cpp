@@ -60,7 +60,8 @@ class Filling {
   }
 
   void await_answers() {
-    world_.await(seconds(16), "a request is not answered", [this] { return open_ == 0; });
+    world_.await(
+        seconds(16), "a request is not answered", [this] { return open_ == 0; }, kLongestCall);
   }
 
  private:

@@ -57,8 +57,8 @@ void move_with_mistakes(SimWorld& world, SimGroup& group) {
   expect(right, Errc::state_machine_failed, "a corrected URL, whose host cannot restore,");
   constexpr std::uint64_t most_failures = 8;  // The application starts the target again after each.
   const SimReplica* newcomer = target.current(group.id);
-  require(newcomer == nullptr || newcomer->starts() <= most_failures,
-          "moves: a move keeps waiting for a target that has failed");
+  world.expect(newcomer == nullptr || newcomer->starts() <= most_failures,
+               "moves: a move keeps waiting for a target that has failed");
   --target.faults.failed_restore;
   world.run_for(seconds(2));
   expect(right, {}, "a host that works again");

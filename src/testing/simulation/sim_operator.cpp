@@ -5,6 +5,7 @@
 
 #include "testing/simulation/sim_damage.hpp"
 #include "testing/simulation/sim_placement.hpp"
+#include "testing/simulation/sim_quiescence.hpp"
 
 namespace raftkit::testing {
 
@@ -140,21 +141,7 @@ bool SimOperator::awaits_replacements() const {
 }
 
 bool SimOperator::is_placed(const SimGroup& group) const {
-  const auto is_left_over = [&](const auto& each) {
-    SimHost& host = each.second->host();
-    if (group.membership().contains(each.first) || !host.is_up()) return false;
-    // An owner learns of a removal only from a host that it is connected with.
-    const auto can_tell = [&](const SimReplica* member) {
-      return member->is_up() && host.traffic().is_connected(member->host().id()) &&
-             host.transport().has_peer(member->host().id());
-    };
-    return host.log().member_of(group.id) == each.first &&
-           !world_.marks.excuses(
-               world_.options.owned && std::ranges::none_of(group.members(), can_tell),
-               "excuse: a removed replica reaches no member");
-  };
-  return !group.membership().is_joint() && !lacks_witness(group) && !moves_.contains(group.id) &&
-         std::ranges::none_of(group.replicas, is_left_over);
+  return !group.membership().is_joint() && !lacks_witness(group) && !moves_.contains(group.id);
 }
 
 void SimOperator::watch_steadiness(SimGroup& group) const {
@@ -168,7 +155,8 @@ void SimOperator::watch_steadiness(SimGroup& group) const {
                                leader->host().traffic().was_heard(host.id(), since)));
   };
   const bool is_steady = leader != nullptr && group.faults == 0 && world_.is_calm_for(seconds(1)) &&
-                         is_placed(group) && !group.checks.has_pending_change() &&
+                         is_placed(group) && !has_left_over(group) &&
+                         !group.checks.has_pending_change() &&
                          std::ranges::all_of(group.members(), is_in_touch);
   if (!is_steady) group.steady_since = world_.now();
   if (world_.now() < group.steady_since + milliseconds(2'500)) return;

@@ -29,7 +29,7 @@ bool works_fully(const SimWorld& world, SimHost& host) {
          std::ranges::all_of(world.groups, works);
 }
 
-void check_voters(const SimWorld& world, std::map<GroupId, std::size_t>& most_voters) {
+void check_voters(SimWorld& world, std::map<GroupId, std::size_t>& most_voters) {
   const std::size_t replicas = world.settings.placement.replicas;
   for (const auto& [id, group] : world.groups) {
     const std::size_t voters = group.membership().voters.size();
@@ -41,8 +41,11 @@ void check_voters(const SimWorld& world, std::map<GroupId, std::size_t>& most_vo
     };
     const auto spared = static_cast<std::size_t>(
         id == kHostListGroup ? std::ranges::count_if(group.replicas, has_never_run) : 0);
-    require(
-        voters + spared >= most, "caution: group ", id.value, " has lost a voter that it needs");
+    require(voters >= most ||
+                world.marks.excuses(voters + spared >= most, "excuse: a founder has never run"),
+            "caution: group ",
+            id.value,
+            " has lost a voter that it needs");
     most = std::min({voters, replicas, id == kHostListGroup ? 3 : replicas});
   }
 }
@@ -214,7 +217,9 @@ void SimPlacement::watch_hosts() {
       note_cause();
   }
   // A small disk may get or lose the room for a replica at any time.
-  has_cause_ = has_cause_ || world_.settings.disk_bytes;
+  has_cause_ =
+      world_.marks.excuses(world_.settings.disk_bytes.has_value(), "excuse: small disks") ||
+      has_cause_;
   if (!waits_for().empty() || lacks_hosts() || is_paused_) busy_at_ = now;
   if (now > busy_at_ + kRest && !world_.settings.disk_bytes) has_cause_ = may_move_ = false;
   // The orders from before a pause have arrived by now.
@@ -234,14 +239,16 @@ void SimPlacement::check_move(SimGroup& group, SimHost& target) {
   group.disturb();
   disks_.check_move(group, target);
   world_.marks.hit("placement: a move has its cause checked");
-  require(may_move_, "caution: a replica of group ", group.id.value, " moves without a cause");
+  world_.expect(
+      may_move_, "caution: a replica of group ", group.id.value, " moves without a cause");
   const auto is_moving = [](const auto& each) {
     return !each.second.membership().learners.empty();
   };
   // A coordinator cannot count the moves of a group whose leader does not report.
-  require(!is_untroubled() || std::cmp_less(std::ranges::count_if(world_.groups, is_moving),
-                                            world_.settings.placement.max_moves),
-          "caution: more replicas move at once than max_moves allows");
+  world_.expect(std::cmp_less(std::ranges::count_if(world_.groups, is_moving),
+                              world_.settings.placement.max_moves) ||
+                    world_.marks.excuses(!is_untroubled(), "excuse: a move is not yet reported"),
+                "caution: more replicas move at once than max_moves allows");
 }
 
 // --- service
@@ -269,17 +276,26 @@ void SimPlacement::watch_quorums() {
   }
 }
 
-void SimPlacement::check_delay(const SimGroup& group, NodeId host, SimTime began, SimTime wait) {
-  if (world_.returns != nullptr ||
-      began < std::max(disturbed_at_, lacked_quorum_at_[group.id]) + kRest)
+void SimPlacement::check_delay(const SimGroup& group, NodeId host, SimTime began) {
+  if (world_.returns != nullptr || began < lacked_quorum_at_[group.id] + kRest) return;
+  const SimTime took = world_.now() - began;
+  const SimTime budget = 5 * world_.settings.node.election_timeout;
+  if (began < disturbed_at_ + kRest) {
+    world_.marks.hit_if(took > budget, "excuse: a call meets a fault of a host or a path");
     return;
+  }
   const auto has_bad_disk = [](const SimReplica* each) { return !has_healthy_disk(each->host()); };
   world_.marks.hit_if(std::ranges::any_of(group.members(), has_bad_disk),
                       "placement: a call is answered in time beside a bad disk");
-  if (world_.now() <= began + wait + 5 * world_.settings.node.election_timeout) return;
-  fail("delay: a call on host " + to_string(host) + " has taken " +
-       std::to_string((world_.now() - began) / milliseconds(1)) +
-       " ms, although its group has had a working quorum" + world_.describe());
+  if (took <= budget) return;
+  const std::string complaint = message_from("delay: a call on host ",
+                                             host,
+                                             " has taken ",
+                                             took / milliseconds(1),
+                                             " ms, although its group has had a working quorum",
+                                             world_.describe());
+  require_convergence(took < kLongestCall, complaint);
+  world_.miss_budget(complaint);
 }
 
 void SimPlacement::require_service() {
@@ -291,8 +307,9 @@ void SimPlacement::require_service() {
     const auto is_blocked = [](const auto& replica) { return replica.second->faults.blocked > 0; };
     return each.second.faults > 0 || std::ranges::any_of(each.second.replicas, is_blocked);
   };
-  if (world_.path_faults > 0 || !std::ranges::all_of(world_.hosts, is_plain) ||
-      std::ranges::any_of(world_.groups, has_fault))
+  if (world_.marks.excuses(world_.path_faults > 0 || !std::ranges::all_of(world_.hosts, is_plain) ||
+                               std::ranges::any_of(world_.groups, has_fault),
+                           "excuse: a fault is worse than a host that is down"))
     return;
   world_.marks.hit_if(!world_.is_healed, "placement: every host must serve during a fault");
 
@@ -307,7 +324,9 @@ void SimPlacement::require_service() {
              std::ranges::count(other.second->placement().status().hosts, host.id(), id_of) > 0;
     };
     if (!host.is_responsive() || group.id == kHostListGroup || group.leader() == nullptr ||
-        !core::is_quorum(group.membership(), runs) || std::ranges::none_of(world_.hosts, lists_it))
+        !core::is_quorum(group.membership(), runs) ||
+        world_.marks.excuses(std::ranges::none_of(world_.hosts, lists_it),
+                             "excuse: no host lists the caller"))
       return true;
     const std::pair key(host.id(), group.id);
     Call& call = (*calls)[key];
@@ -348,31 +367,34 @@ void SimPlacement::settle() {
   while (add_group()) {
   }
   busy_at_ = world_.now();
-  for (const SimTime end = world_.now() + seconds(180); world_.now() <= busy_at_ + kRest;
+  for (const SimTime end = world_.now() + kConvergence; world_.now() <= busy_at_ + kRest;
        world_.run_for(milliseconds(200))) {
     if (world_.is_cut_short()) return;
-    if (world_.now() > end) fail("placement: it does not end: " + waits_for() + world_.describe());
+    if (world_.now() > end)
+      throw NoConvergence("placement: it does not end: " + waits_for() + world_.describe());
   }
   for (SimHost* each : active()) {
     const placement::DiskSpace space = disks_.measure(*each, {});
     // The log may have grown since the host has last measured it.
-    require(load_of(*each) == 0 || 10 * space.free_bytes >= space.used_bytes,
-            "room: host ",
-            each->id(),
-            " keeps replicas on a disk that is nearly full: ",
-            space.free_bytes,
-            " bytes are free, and ",
-            space.used_bytes,
-            " are used");
+    world_.expect(load_of(*each) == 0 || 10 * space.free_bytes >= space.used_bytes,
+                  "room: host ",
+                  each->id(),
+                  " keeps replicas on a disk that is nearly full: ",
+                  space.free_bytes,
+                  " bytes are free, and ",
+                  space.used_bytes,
+                  " are used");
   }
   check_places();
   check_leaders();
-  for (const SimTime end = world_.now() + seconds(20); !diagnosis_.any_problem().empty();
+  for (const SimTime began = world_.now(); !diagnosis_.any_problem().empty();
        world_.run_for(milliseconds(50))) {
     if (world_.is_cut_short()) return;
-    if (world_.now() > end)
-      fail("diagnosis: the cluster has settled, but " + diagnosis_.any_problem() +
-           world_.describe());
+    if (world_.now() <= began + seconds(20)) continue;
+    const std::string complaint =
+        "diagnosis: the cluster has settled, but " + diagnosis_.any_problem() + world_.describe();
+    require_convergence(world_.now() < began + kConvergence, complaint);
+    world_.miss_budget(complaint);
   }
   require_service();
 }
@@ -385,17 +407,18 @@ std::size_t SimPlacement::load_of(const SimHost& host) const {
 
 void SimPlacement::check_places() const {
   const std::vector<SimHost*> hosts = active();
-  const bool has_room = !world_.settings.disk_bytes;  // for any spread
+  const bool has_room =
+      !world_.marks.excuses(world_.settings.disk_bytes.has_value(), "excuse: small disks");
   std::set<std::uint32_t> zones;
   for (const SimHost* each : hosts) {
     zones.insert(each->zone);
     for (const SimHost* other : hosts)
-      require(each->zone != other->zone || load_of(*each) <= load_of(*other) + 1 || !has_room,
-              "balance: host ",
-              each->id(),
-              " has far more replicas than host ",
-              other->id(),
-              world_.describe());
+      world_.expect(each->zone != other->zone || load_of(*each) <= load_of(*other) + 1 || !has_room,
+                    "balance: host ",
+                    each->id(),
+                    " has far more replicas than host ",
+                    other->id(),
+                    world_.describe());
   }
   const std::size_t replicas = world_.settings.placement.replicas;
   for (const auto& [id, group] : world_.groups) {
@@ -407,20 +430,21 @@ void SimPlacement::check_places() const {
     const bool has_enough =
         id == kHostListGroup ? used.size() >= std::min<std::size_t>(replicas, 3) && used.size() <= 5
                              : used.size() == replicas;
-    require(has_enough && used.size() == group.membership().members.size(),
-            "placement: a group does not have its voters on active hosts",
-            world_.describe());
+    require_convergence(has_enough && used.size() == group.membership().members.size(),
+                        "placement: a group does not have its voters on active hosts",
+                        world_.describe());
     if (!has_room) continue;
     const auto is_fatal = [&](std::uint32_t zone) { return 2 * used.count(zone) >= used.size(); };
-    require(zones.size() < 3 || used.size() < 3 || (id != kHostListGroup && replicas != 3) ||
-                std::ranges::none_of(zones, is_fatal),
-            "placement: a group would not survive the loss of a zone",
-            world_.describe());
+    require_convergence(zones.size() < 3 || used.size() < 3 ||
+                            (id != kHostListGroup && replicas != 3) ||
+                            std::ranges::none_of(zones, is_fatal),
+                        "placement: a group would not survive the loss of a zone",
+                        world_.describe());
     const std::size_t wanted =
         world_.settings.are_zones_machines ? used.size() : std::min(zones.size(), used.size());
-    require(std::set(used.begin(), used.end()).size() == wanted,
-            "placement: a group lies in too few zones",
-            world_.describe());
+    world_.expect(std::set(used.begin(), used.end()).size() == wanted,
+                  "placement: a group lies in too few zones",
+                  world_.describe());
   }
 }
 
@@ -434,11 +458,11 @@ void SimPlacement::check_leaders() const {
     const auto could_take = [idle](const SimGroup* group) { return has_voter(*group, *idle); };
     const std::size_t its = led[idle].size();
     for (const auto& [host, groups] : led)
-      require(groups.size() < its + 2 || std::ranges::none_of(groups, could_take),
-              "balance: host ",
-              idle->id(),
-              " leads too few groups",
-              world_.describe());
+      world_.expect(groups.size() < its + 2 || std::ranges::none_of(groups, could_take),
+                    "balance: host ",
+                    idle->id(),
+                    " leads too few groups",
+                    world_.describe());
   }
 }
 

@@ -38,9 +38,9 @@ class SimPlacement {
   void check_move(SimGroup& group, SimHost& target);
   /// Something other than a disk may hold calls up now.
   void excuse_delays() { disturbed_at_ = world_.now(); }
-  /// A call has ended. It gets five election timeouts and `wait` if the group has had a working
-  /// quorum.
-  void check_delay(const SimGroup& group, NodeId host, SimTime began, SimTime wait);
+  /// A call has ended. Its budget is five election timeouts if the group has had a
+  /// working quorum.
+  void check_delay(const SimGroup& group, NodeId host, SimTime began);
   /// Each host must answer for each group that has a quorum, unless a fault is worse than a host
   /// that is down.
   void require_service();

@@ -241,7 +241,7 @@ bool is_in_step(const SimWorld& world, const SimGroup& group) {
   return oracle.meta_at(oracle.last_chosen()).last.term == leader->driver().term();
 }
 
-std::vector<milliseconds> require_progress(SimWorld& world, SimTime limit, const char* property) {
+std::vector<milliseconds> require_progress(SimWorld& world, SimTime budget, const char* property) {
   world.trace.note("check_progress", {});
   std::map<GroupId, ProgressWatch> watches;
   for (auto& [id, group] : world.groups)
@@ -252,14 +252,16 @@ std::vector<milliseconds> require_progress(SimWorld& world, SimTime limit, const
     for (auto& [id, watch] : watches) {
       const std::optional<SimTime> waited = watch.step();
       is_waiting = is_waiting || waited;
-      if (waited < limit) continue;
+      if (waited < std::min(budget, kLongestCall)) continue;
       world.last_group = id;
-      require(false,
-              property,
-              ": a connected quorum of healthy members does not commit within ",
-              limit / milliseconds(1),
-              " ms while the faults last",
-              world.describe());
+      const std::string complaint =
+          message_from(property,
+                       ": a connected quorum of healthy members does not commit within ",
+                       waited.value_or(budget) / milliseconds(1),
+                       " ms while the faults last",
+                       world.describe());
+      require_convergence(waited < kLongestCall, complaint);
+      world.miss_budget(complaint);
     }
     if (is_waiting) world.run_for(milliseconds(100));
   }

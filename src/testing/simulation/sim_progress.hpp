@@ -17,7 +17,7 @@ namespace raftkit::testing {
 /// says when a group does. Fails the run with `property` if that takes a group longer than `limit`.
 /// Returns how long each of them took.
 [[nodiscard]] std::vector<milliseconds> require_progress(SimWorld& world,
-                                                         SimTime limit,
+                                                         SimTime budget,
                                                          const char* property);
 
 }  // namespace raftkit::testing

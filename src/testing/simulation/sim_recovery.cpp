@@ -36,6 +36,15 @@ void SimRecovery::stop_clients() {
     group.clients->stop();
 }
 
+/// SimReplica clears the deadlines that later commands bring.
+void SimRecovery::stop_timers() {
+  world_.do_timers_run = false;
+  for (const auto& [id, group] : world_.groups) {
+    for (const SimReplica* each : group.serving())
+      each->clear_timer();
+  }
+}
+
 // --- serving again
 
 void SimRecovery::serve_again() {
@@ -47,7 +56,11 @@ void SimRecovery::serve_again() {
                "a member whose disk is lost or damaged is not replaced",
                [this] { return !operator_.awaits_replacements(); });
   if (!await_repairs()) return faults_.leave_model();
-  if (!is_plain()) await_quiescence(world_, operator_);
+  if (!is_plain()) {
+    stop_timers();
+    await_quiescence(world_, operator_);
+    world_.do_timers_run = true;  // The next command arms them again.
+  }
   if (is_plain() && options_.seed % 2 == 1) forsake_some(first);
   for (auto& [id, group] : world_.groups)
     commit_everywhere(group);
@@ -59,7 +72,7 @@ void SimRecovery::serve_again() {
   clients.start();
   const auto wanted =
       options_.clients * 50 * static_cast<std::uint64_t>(options_.duration.count()) / 60'000;
-  world_.await(seconds(120), "too few requests are answered", [&] {
+  world_.await(kConvergence, "too few requests are answered", [&] {
     return clients.counts().appended + clients.counts().read >= wanted;
   });
 }
@@ -71,7 +84,7 @@ bool SimRecovery::await_repairs() {
   const bool has_tiny_windows = node.max_inflight_messages < NodeOptions{}.max_inflight_messages ||
                                 node.max_inflight_bytes < NodeOptions{}.max_inflight_bytes;
   const auto is_damaged = [](const auto& each) { return each.second.is_damaged; };
-  world_.await(seconds(120), "a damaged replica is not repaired", [&] {
+  world_.await(kConvergence, "a damaged replica is not repaired", [&] {
     // With tiny windows, a distant follower cannot catch up while the clients write.
     if (world_.marks.excuses(has_tiny_windows && world_.now() > began + seconds(60),
                              "excuse: a repair with tiny windows"))
@@ -147,17 +160,21 @@ void SimRecovery::await_service(SimReplica& replica, const char* otherwise) {
   const auto has_written = std::make_shared<bool>(false);
   const auto has_read = std::make_shared<bool>(false);
   SimTime next_attempt = world_.now();
-  world_.await(seconds(10), otherwise, [&] {
-    if (replica.is_up() && world_.now() >= next_attempt) {
-      next_attempt = world_.now() + milliseconds(500);
-      replica.propose(world_.spare_command(replica),
-                      [has_written](error_code code, const ProposeResult&) {
-                        *has_written = *has_written || !code;
-                      });
-      replica.read([has_read] { *has_read = true; }, [](error_code) {});
-    }
-    return *has_written && *has_read;
-  });
+  world_.await(
+      seconds(10),
+      otherwise,
+      [&] {
+        if (replica.is_up() && world_.now() >= next_attempt) {
+          next_attempt = world_.now() + milliseconds(500);
+          replica.propose(world_.spare_command(replica),
+                          [has_written](error_code code, const ProposeResult&) {
+                            *has_written = *has_written || !code;
+                          });
+          replica.read([has_read] { *has_read = true; }, [](error_code) {});
+        }
+        return *has_written && *has_read;
+      },
+      kLongestCall);
 }
 
 /// Another member must take over, each of the other voters must serve, and the hung member must not
@@ -178,10 +195,10 @@ void SimRecovery::hang_leader(SimGroup& group) {
       await_service(*each, "a healthy member does not answer requests while another member hangs");
   }
   world_.run_for(seconds(3));
-  require(!hung->leads() || world_.is_cut_short(),
-          "liveness: node ",
-          hung->id(),
-          " stepped down, and leads again while it hangs");
+  world_.expect(!hung->leads() || world_.is_cut_short(),
+                "elections: node ",
+                hung->id(),
+                " stepped down, and leads again while it hangs");
   faults_.heal();
   commit_everywhere(group);
 }
@@ -190,6 +207,8 @@ void SimRecovery::hang_leader(SimGroup& group) {
 
 void SimRecovery::converge() {
   stop_clients();
+  check_timers();
+  stop_timers();
   if (options_.seed % 4 == 2) keep_time(world_.group({}));
   for (auto& [id, group] : world_.groups) {
     compare_states(group);
@@ -199,14 +218,46 @@ void SimRecovery::converge() {
   if (world_.has_hosts()) return lose_host();
   check_idle();
   // Comparisons take a share of the limits, and a small message limit refuses the largest commands.
-  if (!options_.damage && !options_.unequal) check_limits(world_);
+  if (!world_.marks.excuses(options_.damage || options_.unequal,
+                            "excuse: limits that others share"))
+    check_limits(world_);
+}
+
+/// The groups are idle meanwhile, and may sleep. It asks the state machine, because the runtime may
+/// have forgotten a deadline.
+void SimRecovery::check_timers() {
+  const auto deadline_of = [](const SimReplica* replica) {
+    return replica->keeps_time() ? replica->state_machine().next_timed_command() : std::nullopt;
+  };
+  const auto has_timer = [&](const auto& each) {
+    return std::ranges::any_of(each.second.serving(),
+                               [&](const SimReplica* one) { return deadline_of(one).has_value(); });
+  };
+  if (std::ranges::none_of(world_.groups, has_timer)) return;
+  world_.run_for(seconds(4));
+  for (const auto& each : world_.groups) {
+    world_.await(seconds(2), "the command for a deadline that has passed does not come", [&] {
+      const SimReplica* leader = world_.group(each.first).settled_leader();
+      const auto next = leader == nullptr ? std::nullopt : deadline_of(leader);
+      return leader != nullptr &&
+             (!next || next->at + 500 > leader->running().clock()->read().time);
+    });
+  }
+  world_.marks.hit("timer: checked in an idle group");
+}
+
+void SimRecovery::await_answers(SimGroup& group) {
+  world_.await(
+      seconds(16),
+      "a request is not answered",
+      [&] { return world_.group(group.id).clients->pending() == 0; },
+      kLongestCall);
 }
 
 /// The group is idle for a while, and then its hosts restart one after the other, or all but one
 /// together. Only the replicas' memory holds the time since the last command.
 void SimRecovery::keep_time(SimGroup& group) {
-  world_.await(
-      seconds(16), "a request is not answered", [&] { return group.clients->pending() == 0; });
+  await_answers(group);
   std::vector<SimHost*> hosts;
   for (SimReplica* each : group.serving())
     hosts.push_back(&each->host());
@@ -214,11 +265,6 @@ void SimRecovery::keep_time(SimGroup& group) {
   commit_everywhere(group);
   const SimClusterTime::Stamp before = group.time.latest().value();
   world_.run_for(seconds(6));
-  if (group.has_timer()) {
-    runtime::Group& leader = group.leader()->running();
-    require(leader.timer().next().value().at + 2'000 > leader.clock()->read().time,
-            "timers: a deadline has passed in an idle group, and its command has not come");
-  }
   if (chance(world_.random, 30)) {
     std::erase(hosts, &any_of(world_.random, group.serving())->host());
     restart(group, hosts);
@@ -228,7 +274,11 @@ void SimRecovery::keep_time(SimGroup& group) {
   }
   commit_everywhere(group);
   if (world_.is_cut_short()) return;
-  group.time.require_kept(before, milliseconds(options_.unequal ? 1'500 : 300));
+  const milliseconds lost = group.time.lost_since(before);
+  world_.expect(lost <= milliseconds(options_.unequal ? 1'500 : 300),
+                "time: the group has lost ",
+                lost.count(),
+                " ms, although a replica has run all the time");
   world_.marks.hit("time: kept through restarts");
 }
 
@@ -248,9 +298,7 @@ void SimRecovery::restart(SimGroup& group, const std::vector<SimHost*>& hosts) {
 }
 
 void SimRecovery::compare_states(SimGroup& group) {
-  world_.await(seconds(16), "a request is not answered", [&] {
-    return world_.group(group.id).clients->pending() == 0;
-  });
+  await_answers(group);
   world_.await(10 * kLongestElection, "the members do not converge to the same state", [&] {
     const auto members = world_.group(group.id).members();
     return std::ranges::all_of(members, [&](const SimReplica* each) {
@@ -282,16 +330,15 @@ void SimRecovery::compare_states(SimGroup& group) {
 void SimRecovery::check_idle() {
   constexpr std::uint64_t ticks = 20;
   constexpr std::uint64_t most = 30;  // per node and tick; heartbeats are half of it
-  if (world_.group({}).has_timer()) return;
-  const std::uint64_t before = world_.clock.events();
+  const std::uint64_t before = world_.clock.events() - world_.client_alarms;
   world_.run_for(ticks * world_.settings.node.heartbeat_interval);
-  const std::uint64_t events = world_.clock.events() - before;
-  require(events <= (options_.unequal ? 2 : 1) * most * ticks * world_.hosts.size(),
-          "no spin: ",
-          events,
-          " events in ",
-          ticks,
-          " ticks without any client request");
+  const std::uint64_t events = world_.clock.events() - world_.client_alarms - before;
+  world_.expect(events <= (options_.unequal ? 2 : 1) * most * ticks * world_.hosts.size(),
+                "rest: ",
+                events,
+                " events in ",
+                ticks,
+                " ticks without any client request");
 }
 
 /// With odd seeds, the groups must also serve and sleep while one host is dead.

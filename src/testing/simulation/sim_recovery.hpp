@@ -22,6 +22,7 @@ class SimRecovery {
  private:
   [[nodiscard]] bool is_plain() const { return !world_.has_hosts() && !options_.witness; }
   void stop_clients();
+  void stop_timers();
   /// Returns false if a group has lost what no repair can bring back.
   [[nodiscard]] bool await_repairs();
   void forsake_some(SimGroup& group);
@@ -29,6 +30,8 @@ class SimRecovery {
   void await_service(SimReplica& replica, const char* otherwise);
   void hang_leader(SimGroup& group);
   void compare_states(SimGroup& group);
+  void check_timers();
+  void await_answers(SimGroup& group);
   void keep_time(SimGroup& group);
   void restart(SimGroup& group, const std::vector<SimHost*>& hosts);
   void check_idle();

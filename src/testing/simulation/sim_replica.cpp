@@ -97,6 +97,7 @@ void SimReplica::make_state_machine() {
   lists->set_newest_version(world_.settings.founding_level);
   lists->set_padding(world_.settings.state_padding_bytes);
   lists->set_parallel_queries(world_.options.seed % 2 == 0);
+  lists->set_timer(group_->has_sessions && world_.settings.has_timer);
   lists_ = lists.get();
   machine_ = std::move(lists);
   if (!group_->has_sessions) return;
@@ -108,6 +109,8 @@ void SimReplica::make_state_machine() {
 
 Seed SimReplica::make_seed() {
   const auto install = [this](StateMachine& /*machine*/, const SnapshotMeta& /*meta*/) {
+    if (!is_witness() && host_.faults.failed_restore > 0)
+      return Result<std::string>(Error(Errc::state_machine_failed, ListMachine::kInjectedFault));
     if (!is_witness()) world_.guarded([&] { restore_backup(world_, *machine_); });
     if (files_) files_->made_durable();
     return Result<std::string>(std::string());

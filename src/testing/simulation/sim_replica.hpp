@@ -101,6 +101,8 @@ class SimReplica final : public runtime::GroupTracer {
   void set_spoiling(bool spoils) { spoils_batch_ = spoils; }
   /// Checks that the state machine holds the result of the committed commands up to `index`.
   void check_state(Index index) const;
+  /// Makes the runtime forget the state machine's deadline, until the next command.
+  void clear_timer() const { runtime_->timer().set(std::optional<runtime::GroupTimer::Next>()); }
   /// Checks the rules of sleep, before each tick of the host.
   void check_sleep(SimTime last_tick);
 

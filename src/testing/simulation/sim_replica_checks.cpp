@@ -112,7 +112,8 @@ void SimReplica::check_sizes(const PersistBatch& batch) const {
       if (replica->can_receive(entry)) continue;
       const Member* member = driver().membership()->find(id);
       require(member == nullptr || member->settings.max_payload_bytes == 0 ||
-                  replica->host().has_changed_limit(),
+                  world_.marks.excuses(replica->host().has_changed_limit(),
+                                       "excuse: a member's limit has changed"),
               "limits: ",
               id_,
               " appends a command that ",
@@ -235,18 +236,19 @@ void SimReplica::on_event(const Event& event) {
   const bool is_allowed = change->role == Role::candidate
                               ? !group_->keeps_term
                               : change->role != Role::pre_candidate || !group_->keeps_quiet;
-  require(is_allowed, "isolation: ", id_, " campaigns in a group that no fault has touched");
+  world_.expect(is_allowed, "isolation: ", id_, " campaigns in a group that no fault has touched");
   if (world_.options.unequal && !checks().is_off()) check_leases(change->role);
 }
 
 /// The leader has chosen between its last flush and now, and a report may have come meanwhile. (C4)
 void SimReplica::check_successor(NodeId target) const {
-  require(std::ranges::count(unfit_, target) == 0 || driver().reports().health_of(target).works(),
-          "hand-over: ",
-          id_,
-          " hands over to ",
-          target,
-          ", which has reported that it does not work");
+  world_.expect(
+      std::ranges::count(unfit_, target) == 0 || driver().reports().health_of(target).works(),
+      "hand-over: ",
+      id_,
+      " hands over to ",
+      target,
+      ", which has reported that it does not work");
 }
 
 /// A client would rarely read the right key at the right moment.
@@ -287,6 +289,7 @@ void SimReplica::on_status_changed() {
 }
 
 void SimReplica::on_flushed() {
+  if (!world_.do_timers_run) clear_timer();
   group_->marks.looked(id_, driver());
   require(!awaits_first_restore_ || driver().applied_index() == Index{0},
           "reads: ",
@@ -305,7 +308,9 @@ void SimReplica::on_flushed() {
     if (driver().status().transfer_target != voter || std::ranges::count(unfit_before, voter) > 0)
       unfit_.push_back(voter);
   }
-  require(!host_.is_impostor(),
+  // Nobody could tell a sole voter that it is not the original.
+  require(!host_.is_impostor() || world_.marks.excuses(driver().membership()->voters.size() == 1,
+                                                       "excuse: a copy of a sole voter"),
           "identity: ",
           id_,
           " leads, although it is a copy or has a new data directory");
@@ -370,19 +375,19 @@ void SimReplica::check_sleep(SimTime last_tick) {
   const bool is_misled = is_asleep && !is_leading && world_.were_paths_whole_for(seconds(2));
   ticks_without_leader_ = is_misled ? ticks_without_leader_ + 1 : 0;
   world_.last_group = group_->id;
-  require(ticks_without_leader_ <= limit,
-          "sleep: ",
-          id_,
-          " has slept for two election timeouts under a leader that is none");
+  world_.expect(ticks_without_leader_ <= limit,
+                "sleep: ",
+                id_,
+                " has slept for two election timeouts under a leader that is none");
 
   // The election timer stands still while the log is full, also for the ticks missed in sleep.
   const bool may_campaign = driver().membership()->is_voter(id_) && driver().is_idle();
   const bool is_counted = is_silent && !driver().is_log_full() && (is_asleep || may_campaign);
   ticks_of_silence_ = is_counted ? ticks_of_silence_ + 1 : 0;
-  require(ticks_of_silence_ <= limit + 1,
-          "failover: ",
-          id_,
-          " still follows a leader whose host has been silent for two election timeouts");
+  world_.expect(ticks_of_silence_ <= limit + 1,
+                "failover: ",
+                id_,
+                " still follows a leader whose host has been silent for two election timeouts");
 }
 
 }  // namespace raftkit::testing

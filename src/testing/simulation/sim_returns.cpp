@@ -347,7 +347,7 @@ void SimReturns::pass(SimTime time) {
 }
 
 void SimReturns::await(const char* otherwise, const std::function<bool()>& is_done) {
-  const SimTime end = world_.now() + seconds(240);
+  const SimTime end = world_.now() + kConvergence;
   for (; !world_.is_cut_short() && !is_done(); pass(milliseconds(100))) {
     if (world_.now() < end) continue;
     std::string reasons;
@@ -356,7 +356,7 @@ void SimReturns::await(const char* otherwise, const std::function<bool()>& is_do
       for (const std::string& reason : host->placement().status().waiting)
         reasons += "\n  host " + to_string(host->id()) + ": " + reason;
     }
-    fail(std::string("returns: ") + otherwise + reasons + world_.describe());
+    throw NoConvergence(std::string("returns: ") + otherwise + reasons + world_.describe());
   }
 }
 

@@ -143,6 +143,7 @@ SimSettings choose_settings(const SimulationOptions& options) {
   if (chance(random, 25)) settings.restore_delay = milliseconds(1'500);
   choose(random, settings.transfer_delay, {milliseconds(300)});
   if (options.witness) settings.distance = milliseconds(10 * random.below(4));
+  settings.has_timer = base::Random(options.seed ^ 0x71e2).below(2) == 0;
   settings.has_priorities = options.seed % 8 == 0;
   settings.is_beyond_model =
       options.groups == 0 && base::Random(options.seed ^ 0xd15c).below(16) == 0;

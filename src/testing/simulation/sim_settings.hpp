@@ -33,6 +33,7 @@ struct SimSettings {
   SessionOptions session;
   SimLogKind log = SimLogKind::memory;
   bool has_priorities = false;
+  bool has_timer = false;  ///< in the built-in state machines that have sessions
   bool has_unequal_limits = false;
   std::uint32_t founding_level = 0;  ///< of the groups on hosts
   bool is_on_disk = false;           ///< the built-in state machine of group 0 keeps its own store

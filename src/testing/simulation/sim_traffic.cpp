@@ -65,7 +65,10 @@ void SimTraffic::sends(Envelope& envelope) {
     const bool may_be_older =
         world_.now() <= replica->members_changed_at() +
                             milliseconds(2 * driver::Outgoing::kLongestWaitMilliseconds);
-    if (world_.images == nullptr && (!may_be_older || replica->is_witness()))
+    const bool is_excused =
+        world_.options.witness && world_.marks.excuses(may_be_older && !replica->is_witness(),
+                                                       "excuse: a message may predate a witness");
+    if (world_.images == nullptr && !is_excused)
       replica->witness_checks().sends(
           envelope, *group.checks.oracle().members_at(replica->driver().applied_index()));
     check_repetition(envelope, host);
@@ -78,25 +81,23 @@ void SimTraffic::check_repetition(const Envelope& envelope, NodeId host) {
   const auto* append = std::get_if<AppendRequest>(&envelope.message);
   if (append == nullptr || append->entries.empty()) return;
 
-  // A follower without disk space or memory drops what it gets. One that restarts may have lost it.
   const SimReplica* follower = world_.find(host, envelope.group);
-  const bool is_taken = world_.images == nullptr && is_connected(host) && follower != nullptr &&
-                        !follower->driver().is_log_full() && world_.settings.has_ample_memory();
+  const bool is_taken = world_.images == nullptr && is_connected(host) && follower != nullptr;
   Sent& sent = sent_[host][envelope.group];
   const Index first = append->entries.front().id.index;
   const std::uint64_t starts = follower == nullptr ? 0 : follower->starts();
   if (!is_taken || sent.term != envelope.term || sent.first != first || sent.starts != starts)
     sent = {envelope.term, first, starts};
-  require(sent.bytes <= most_bytes + 4 * sent.largest,
-          "bounded traffic: ",
-          envelope.from,
-          " sends ",
-          envelope.to,
-          " the entries from ",
-          first,
-          " on again, after ",
-          sent.bytes,
-          " bytes of them");
+  world_.expect(sent.bytes <= most_bytes + 4 * sent.largest,
+                "bounded traffic: ",
+                envelope.from,
+                " sends ",
+                envelope.to,
+                " the entries from ",
+                first,
+                " on again, after ",
+                sent.bytes,
+                " bytes of them");
   std::size_t bytes = 0;
   for (const Entry& entry : append->entries)
     bytes += entry.size_bytes();
@@ -110,10 +111,7 @@ bool SimTraffic::sends_notices(NodeId host, const Bytes& notices) {
   for (const hub::Notice& notice : decoded->notices) {
     world_.trace.note(
         "notice", host_.id(), host.value, static_cast<std::uint64_t>(notice.kind), notice.group);
-    // A removed replica that knows no present member's host asks for ever, at its own pace.
-    if (!world_.marks.excuses(notice.kind == hub::NoticeKind::inquire,
-                              "excuse: a removed replica keeps asking"))
-      host_.group(notice.group).last_message = world_.now();
+    host_.group(notice.group).last_message = world_.now();
     const SimNotice sent{host_.id(), host, notice};
     const bool is_kept = world_.options.owned && notice.kind >= hub::NoticeKind::invite &&
                          notice.kind <= hub::NoticeKind::dismiss;
@@ -247,12 +245,13 @@ Result<std::unique_ptr<SnapshotSink>> SimTraffic::accept_snapshot(const Envelope
   auto sink = engine_->accept_snapshot(envelope);
   // A capture can copy a whole database. Only a sender that cannot ask for a ticket may waste one.
   const bool is_refused = !sink && sink.error() == Errc::overloaded;
-  require(!is_refused || !world_.are_tickets_reliable(),
-          "snapshot admission: host ",
-          envelope.from,
-          " has captured a snapshot for which host ",
-          host_.id(),
-          " has no place");
+  world_.expect(!is_refused || world_.marks.excuses(!world_.are_tickets_reliable(),
+                                                    "excuse: a fault has cost a ticket"),
+                "snapshot admission: host ",
+                envelope.from,
+                " has captured a snapshot for which host ",
+                host_.id(),
+                " has no place");
   return sink;
 }
 

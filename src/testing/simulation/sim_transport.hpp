@@ -58,8 +58,6 @@ class SimTransport final : public Transport, public GroupTransport {
 
   /// Sends a frame, as valid as any, whose message is over the limit. False: not connected.
   bool announce_too_much(NodeId to, std::uint32_t choice);
-  /// A peer that set_peers() has dropped is not reported as disconnected.
-  [[nodiscard]] bool has_peer(NodeId peer) const { return wanted_.contains(peer); }
   [[nodiscard]] bool sends_snapshot() const { return !transfers_.empty(); }
   /// What waits for its turn on the connection to this node.
   [[nodiscard]] std::size_t all_queued_bytes(NodeId to) const {

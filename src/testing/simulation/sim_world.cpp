@@ -55,11 +55,6 @@ bool SimGroup::is_membership_settled() const {
          std::ranges::all_of(membership().members, remembers);
 }
 
-bool SimGroup::has_timer() const {
-  const SimReplica* const found = leader();
-  return found != nullptr && found->running().timer().next().has_value();
-}
-
 bool SimGroup::has_single_node() const {
   return std::ranges::any_of(membership().members, [this](const Member& each) {
     return replicas.at(each.id)->host().is_node();
@@ -196,13 +191,27 @@ void SimWorld::run_until(SimTime end) {
   }
 }
 
-void SimWorld::await(SimTime limit, const char* otherwise, const std::function<bool()>& is_done) {
-  for (const SimTime end = now() + limit; !is_cut_short() && !is_done();
-       run_for(milliseconds(50))) {
-    if (now() < end) continue;
-    fail(std::string("liveness: ") + otherwise + " within " +
-         std::to_string(limit / milliseconds(1)) + " ms after everything was healed" + describe());
+void SimWorld::await(SimTime budget,
+                     const char* otherwise,
+                     const std::function<bool()>& is_done,
+                     SimTime bound) {
+  const auto complaint = [&](SimTime limit) {
+    return message_from(
+        "liveness: ", otherwise, " within ", limit / milliseconds(1), " ms", describe());
+  };
+  bool is_late = false;
+  for (const SimTime began = now(); !is_cut_short() && !is_done(); run_for(milliseconds(50))) {
+    if (now() >= began + bound) throw NoConvergence(complaint(bound));
+    if (now() >= began + budget && !std::exchange(is_late, true)) miss_budget(complaint(budget));
   }
+}
+
+void SimWorld::miss_budget(const std::string& message) {
+  const std::string property = message.substr(0, message.find(':') + 1);
+  if (std::ranges::none_of(missed_budgets,
+                           [&](const auto& each) { return each.starts_with(property); }))
+    missed_budgets.push_back(
+        message_from(message, "\n  at event ", clock.events(), " in group ", last_group.value));
 }
 
 void SimWorld::guarded(const std::function<void()>& check) {

@@ -31,6 +31,11 @@ class SimReplica;
 class SimReturns;
 struct SimBackup;
 
+/// The one bound of convergence: how long a healed cluster may take for anything that is awaited.
+inline constexpr SimTime kConvergence = seconds(300);
+/// How long a call may take that could be served.
+inline constexpr SimTime kLongestCall = seconds(30);
+
 /// Where a host stands. The hosts of the third site run only witnesses, and the others none.
 enum class Site : std::uint8_t { first, second, third };
 
@@ -51,8 +56,6 @@ struct SimGroup {
   [[nodiscard]] SimReplica* settled_leader() const;
   /// Returns whether no change is under way, and all members would know the last one after a crash.
   [[nodiscard]] bool is_membership_settled() const;
-  /// Returns whether its state machine has named a deadline, so that further commands will come.
-  [[nodiscard]] bool has_timer() const;
   /// Returns whether some member is a single Node, which neither sleeps nor knows about hosts.
   [[nodiscard]] bool has_single_node() const;
 
@@ -125,8 +128,17 @@ class SimWorld {
   /// Lets time pass, unless SimulationOptions::until_event comes first.
   void run_until(SimTime end);
   void run_for(SimTime time) { run_until(now() + time); }
-  /// Lets time pass until `is_done`, which must not take longer than `limit`.
-  void await(SimTime limit, const char* otherwise, const std::function<bool()>& is_done);
+  /// Lets time pass until `is_done`. That should happen within `budget`, and must within `bound`.
+  void await(SimTime budget,
+             const char* otherwise,
+             const std::function<bool()>& is_done,
+             SimTime bound = kConvergence);
+  /// A check of a budget. A miss is recorded, and the run goes on.
+  template <class... Parts>
+  void expect(bool condition, const Parts&... parts) {
+    if (!condition) miss_budget(message_from(parts...));
+  }
+  void miss_budget(const std::string& message);
   /// Runs a check inside a call whose exceptions the runtime would catch.
   void guarded(const std::function<void()>& check);
 
@@ -174,6 +186,7 @@ class SimWorld {
   std::map<NodeId, std::unique_ptr<SimHost>> hosts;  ///< all that there have been
   std::vector<std::unique_ptr<SimHost>> impostors;
   std::vector<SimNotice> notices;    ///< all that were sent between hosts that own their replicas
+  std::uint64_t client_alarms = 0;   ///< the events at which a client's patience has ended
   std::uint64_t next_operation = 1;  ///< the number of a client's next command or read
 
   std::uint32_t faults = 0;       ///< of hosts and paths, that last
@@ -184,6 +197,8 @@ class SimWorld {
       -seconds(60);                 ///< by a host that fell silent without a fault of a path
   bool has_lost_last_copy = false;  ///< of some group, which cuts the run short
   bool is_healed = false;
+  bool do_timers_run = true;  ///< The last checks need groups in which nothing is proposed.
+  std::vector<std::string> missed_budgets;  ///< the first miss of each property
   /// Disks have returned to older images, so Raft promises nothing. Only SimImages checks the
   /// members.
   SimImages* images = nullptr;
