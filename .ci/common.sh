@@ -23,8 +23,9 @@ configure_tests() {
 
 # lint [MINUTES]
 lint() {
-  ensure_packages clang-tidy
+  ensure_packages clang-tidy flake8
   configure_tests release
+  python3 tests/tidy/check_flake8.py .
   python3 tests/tidy/check_lint.py . build/release "$@"
 }
 
@@ -70,7 +71,6 @@ logged() { "${@:2}" 2>&1 | tee "$1"; }
 # run_each STEP...: calls the script's run_step for each, also after a failure, and ends with what was skipped and the table.
 run_each() {
   local step failed=()
-  export RAFTKIT_SEED=${RAFTKIT_SEED:-$SRANDOM}
   ensure_packages "${build_packages[@]}" "${kvstore_packages[@]}" "${quick_test_packages[@]}"
   mkdir -p build/long
   for step in "$@"; do

@@ -6,7 +6,7 @@
 #   PRESET  release (shares its build with the quickstart), dev (compiles the library fastest), debug, asan or tsan
 # examples: tests/run.sh release -R unit/core
 #           tests/run.sh asan -L unit
-# environment: RAFTKIT_SEED        the seed of all generated cases (default: derived from the commit)
+# environment: RAFTKIT_SEED        the seed of all generated cases (default: derived from the version number)
 #              RAFTKIT_SHARED_DIR  sets the CMake variable that names optional test data; see docs/testing.md
 # shellcheck disable=SC1091,SC2154 # what debian_packages.sh defines
 set -euo pipefail

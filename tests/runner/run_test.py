@@ -3,7 +3,7 @@
 
 usage: run_test.py BUILD-DIRECTORY NAME COMMAND...
 
-* {seed} in the command becomes RAFTKIT_SEED, which defaults to the commit. RapidCheck gets the same seed. {seed+N} adds N.
+* {seed} in the command becomes RAFTKIT_SEED, which by default follows from the version number. RapidCheck gets the same seed. {seed+N} adds N.
 * {shared} becomes RAFTKIT_SHARED_DIR. The test is skipped if that path does not exist.
 * A test that succeeds but has printed SKIPPED has left out a part, and counts as skipped.
 * A report of a sanitizer from any process fails the test. Reports go to files, because tests kill servers and ignore their output.
@@ -27,9 +27,9 @@ SEED = re.compile(r"\{seed(\+\d+)?\}")
 def seed_of_run() -> str:
     seed = os.environ.get("RAFTKIT_SEED")
     if not seed:
-        commit = shutil.which("git") and subprocess.run(["git", "-C", HERE, "rev-parse", "--verify", "HEAD"],
-                                                        capture_output=True, text=True, check=False).stdout
-        return str(int(commit[:8], 16)) if commit else "1"
+        version = (HERE.parents[1] / "include/raftkit/version.hpp").read_text()
+        major, minor, patch = map(int, re.findall(r"^#define RAFTKIT_VERSION_(?:MAJOR|MINOR|PATCH) (\d+)$", version, re.MULTILINE))
+        return str(((major * 100 + minor) * 100 + patch) * 1_000_000)
     if not re.fullmatch("[0-9]{1,18}", seed):
         sys.exit(f"RAFTKIT_SEED must be a whole number of at most 18 digits, not '{seed}'")
     return seed

@@ -1,4 +1,4 @@
-"""Tells clang-tidy and the newest toolchain which files have changed."""
+"""Tells the linters and the newest toolchain which files have changed."""
 import functools
 import pathlib
 import re
@@ -19,6 +19,16 @@ def changed_files(root: pathlib.Path) -> set[pathlib.Path] | None:
         return None
     untracked = git(root, "ls-files", "--others", "--exclude-standard")
     return {root / name for name in (differing.stdout + untracked.stdout).splitlines()}
+
+
+def new_files(root: pathlib.Path, commit: str, pattern: str) -> list[pathlib.Path] | None:
+    """The files that the commit did not have, moved ones left out; None without a history."""
+    if git(root, "cat-file", "-e", commit + "^{commit}").returncode != 0:
+        return None
+    added = git(root, "diff", "--name-only", "--diff-filter=A", "--find-renames", commit, "--", pattern)
+    untracked = git(root, "ls-files", "--others", "--exclude-standard", "--", pattern)
+    names = (added.stdout + untracked.stdout).splitlines()
+    return sorted({root / name for name in names if (root / name).is_file()})
 
 
 @functools.cache

@@ -25,7 +25,7 @@ import sys
 import tempfile
 import time
 
-from changes import INCLUDE, changed_files, git, read, with_includes
+from changes import INCLUDE, changed_files, new_files, read, with_includes
 
 FIRST_RELEASE = "249cfec"
 # In a batch all files are included: these two would take sources for headers, and misc-unused-using-decls is silent.
@@ -34,16 +34,6 @@ NOT_IN_BATCHES = "-bugprone-suspicious-include,-google-global-names-in-headers"
 NAMESPACE = re.compile(r"^namespace (\S+) \{$.*?^\}  // namespace \1$", re.MULTILINE | re.DOTALL)
 # What RaftkitBatches.cmake writes for a source with raftkit_private_names().
 RENAMING = re.compile(r'((?:^#define .*\n)+)#include "(.+)"\n((?:#undef .*\n)+)', re.MULTILINE)
-
-
-def new_files(root):
-    """The sources that FIRST_RELEASE did not have, moved ones left out; None without a history."""
-    if git(root, "cat-file", "-e", FIRST_RELEASE + "^{commit}").returncode != 0:
-        return None
-    added = git(root, "diff", "--name-only", "--diff-filter=A", "--find-renames", FIRST_RELEASE, "--", "*.[ch]pp")
-    untracked = git(root, "ls-files", "--others", "--exclude-standard", "--", "*.[ch]pp")
-    names = (added.stdout + untracked.stdout).splitlines()
-    return sorted({root / name for name in names if (root / name).is_file()})
 
 
 def generate_headers(build: pathlib.Path) -> None:
@@ -120,7 +110,7 @@ def found_in_text(path):
 def main():
     root, build = (pathlib.Path(argument).resolve() for argument in sys.argv[1:3])
     end = time.monotonic() + 60 * float(sys.argv[3]) if len(sys.argv) > 3 else math.inf
-    files = new_files(root)
+    files = new_files(root, FIRST_RELEASE, "*.[ch]pp")
     if files is None:
         print(f"SKIPPED: there is no commit {FIRST_RELEASE} here to tell new files by; git fetch --unshallow brings it")
         return 0
