@@ -4,12 +4,13 @@
 # the lane `ci`.
 set(RAFTKIT_LANE_quick
   "unit/(base|core|driver|sessions|shared_log|storage|wire|config|logging|tls|transport|host|hub|witness|guest|service|rocksdb)"
-  "conformance/.*" "property/(simulation|simulated_(hosts|witness|damage))_brief"
+  "unit/(placement|control|timers|placed_service)"
+  "conformance/.*" "property/(simulation|simulated_(hosts|moves|placement))_brief"
   "cluster/quickstart" "tidy/(layers|functions|links)")
 
 # The long tests, by the step of .ci/release or the part of .ci/long that runs them. The first that matches has the test.
 set(RAFTKIT_LONG_PARTS simulations faults upgrade packages seeds clusters older ways)
-set(RAFTKIT_PART_simulations "property/.*_fresh")
+set(RAFTKIT_PART_simulations "property/.*_release")
 set(RAFTKIT_PART_faults "cluster/(faults_long|witness_under_faults_3|placed_faults|placed_full_disks.*|kubernetes|.*_quarter)")
 set(RAFTKIT_PART_upgrade "cluster/(mixed_versions|quota_upgrade)" "cluster/(released_data|placed_upgrade)_${RAFTKIT_PREVIOUS_VERSION}")
 set(RAFTKIT_PART_packages "package/(containers|on_bare_debian|outside_(queue|sqlite|metastore|respkv|workq|seats))")
@@ -21,17 +22,17 @@ set(RAFTKIT_PART_older "cluster/((older_data|released_data|placed_upgrade)_.*|ve
 set(RAFTKIT_PART_ways "package/way_.*")
 
 # What .ci/release runs once more under each sanitizer. sharded_word_count is a placed cluster of Services on RocksDB.
-set(sanitized "sanitizer/.*" "unit/service"
+set(sanitized "sanitizer/.*" "unit/(service|placed_service|control)"
               "cluster/(linearizable_brief|rights|site_loss|round_trips|jobs_backup|shards_faults|encryption|sharded_word_count)")
 set(RAFTKIT_LANE_tsan ${sanitized} "unit/(host|transport)")
 set(RAFTKIT_LANE_asan ${sanitized} "unit/(core|driver|storage)"
                       "fuzz/(messages|requests|snapshot_stream|wal_records|history_block|jwt|simple_token)")
-# .ci/long leaves these out under ThreadSanitizer, because each core or simulated cluster runs on one thread. Two simulations
-# remain: simulation_brief, which may use LevelDB, and simulated_witness, which runs two seeds at once.
+# .ci/long leaves these out under ThreadSanitizer, because each core or simulated cluster runs on one thread. One simulation
+# remains: property/simulation, which may use LevelDB, and runs two seeds at once.
 set(RAFTKIT_LANE_sequential
-  "unit/(core|driver|hub|simulator|.*_example)" "conformance/.*"
-  "property/(cores.*|plans.*|hooks|pinned_plans|quiet_hour|.*_model|simulation|simulation_files)"
-  "property/simulated_(hosts|moves|placement|restores|.*_brief)")
+  "unit/(core|driver|hub|placement|timers|simulator|.*_example)" "conformance/.*"
+  "property/(cores.*|plans.*|hooks|pinned_plans|quiet_hour|.*_model|simulation_brief|simulation_files)"
+  "property/simulated_.*")
 
 # is_listed(<variable> <name> <pattern>...)
 function(is_listed variable name)

@@ -13,6 +13,7 @@
 namespace raftkit::test {
 
 /// `take MILLISECONDS` answers `granted` or `held`, and any other command answers with its time.
+/// `renew MILLISECONDS` replaces the deadline.
 /// The query `state` answers `held` or `free`, and any other one with the counts of the leases that
 /// were granted, that have ended, and of the timed commands that have found nothing to end.
 class Leases : public StateMachine {
@@ -53,6 +54,8 @@ class Leases : public StateMachine {
       ++granted_;
       return "granted";
     }
+    if (text.starts_with("renew "))
+      held_until_ = command.cluster_time + std::stoull(text.substr(6));
     if (text == "end") {
       const bool is_due = held_until_ != 0 && command.cluster_time >= held_until_;
       ++(is_due ? ended_ : in_vain_);

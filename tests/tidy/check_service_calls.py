@@ -30,10 +30,10 @@ def main() -> int:
     headers = root / "include/raftkit"
     wanted = public_calls(headers / "node.hpp", "Node") | public_calls(headers / "host.hpp", "Host")
     offered = public_calls(headers / "service.hpp", "Replica") | public_calls(headers / "service.hpp", "Service")
-    tests = "".join(path.read_text() for path in (root / "tests/unit/service").iterdir())
+    tests = "".join(path.read_text() for path in (root / "tests/unit").glob("*service/*"))
     problems = [f"Service lacks {call}" for call in wanted if COUNTERPARTS.get(call, call) not in offered]
     problems += [f"neither Node nor Host has {call}" for call in COUNTERPARTS.keys() - wanted]
-    problems += [f"no test in tests/unit/service calls {call}" for call in offered if not re.search(rf"[.:]{call}[(<]", tests)]
+    problems += [f"no test in tests/unit/service or placed_service calls {call}" for call in offered if not re.search(rf"[.:]{call}[(<]", tests)]
     print("\n".join(sorted(problems)) or f"Service has all {len(wanted)} calls")
     return 1 if problems else 0
 

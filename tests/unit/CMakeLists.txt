@@ -71,13 +71,21 @@ add_library(guest_orders SHARED guest/library/orders.cpp)
 target_link_libraries(guest_orders PRIVATE raftkit::base)
 target_link_options(guest_orders PRIVATE LINKER:--exclude-libs,ALL)
 set_target_properties(guest_orders PROPERTIES CXX_VISIBILITY_PRESET hidden)
-unit_program(service FOLDERS guest service LIBRARIES raftkit::raftkit raftkit_testing_disk guest_orders)
+unit_program(service FOLDERS guest placed_service service LIBRARIES raftkit::raftkit raftkit_testing_disk guest_orders)
 if(TARGET raftkit_rocksdb)
-  raftkit_unit_test(rocksdb service SOURCES rocksdb/durability_test.cpp rocksdb/features_test.cpp rocksdb/full_disk_test.cpp
-                                            rocksdb/journal_test.cpp rocksdb/memory_test.cpp rocksdb/reopening_test.cpp
-                                            rocksdb/rocksdb_test.cpp)
-  target_link_libraries(unit_service PRIVATE raftkit::rocksdb)
+  unit_program(rocksdb FOLDERS rocksdb LIBRARIES raftkit::raftkit raftkit::rocksdb raftkit_testing_disk)
+  raftkit_uses_asio(unit_rocksdb)
 endif()
+
+# These run in virtual time.
+add_library(raftkit_virtual_cluster STATIC ../support/virtual_cluster.cpp)
+target_include_directories(raftkit_virtual_cluster PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
+target_link_libraries(raftkit_virtual_cluster PUBLIC raftkit::testing raftkit::storage PRIVATE raftkit_test_main raftkit_warnings)
+raftkit_test_code(raftkit_virtual_cluster)
+unit_program(placement FOLDERS placement LIBRARIES raftkit_virtual_cluster)
+unit_program(timers FOLDERS timers LIBRARIES raftkit_virtual_cluster)
+unit_program(control FOLDERS control LIBRARIES raftkit_virtual_cluster raftkit::raftkit)
+raftkit_uses_asio(raftkit_virtual_cluster unit_placement unit_timers unit_control)
 if(NOT RAFTKIT_SANITIZE)
   get_target_property(boost_options Boost::headers INTERFACE_INCLUDE_DIRECTORIES)
   list(TRANSFORM boost_options PREPEND -I)
@@ -98,7 +106,7 @@ endif()
 raftkit_uses_asio(unit_transport unit_host unit_runtime unit_service unit_coroutines)
 raftkit_busy_tests(unit/testing unit/simulator)
 raftkit_waiting_tests(unit/backup unit/guards unit/host unit/launch_host unit/launch_witness unit/node_state unit/runtime
-                      unit/service unit/transport unit/witness)
+                      unit/placed_service unit/service unit/transport unit/witness)
 set_tests_properties(unit/storage PROPERTIES COST 900)  # not last: it takes long
 
 if(NOT RAFTKIT_BUILD_EXAMPLES)

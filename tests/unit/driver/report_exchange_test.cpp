@@ -200,6 +200,26 @@ TEST_CASE("A leader reports when it is blocked, and when others may replace it",
   CHECK(leader.own_report(2).is_replaceable);
 }
 
+TEST_CASE("A leader is blocked by the members of a change that it is still syncing",
+          "[driver][reports]") {
+  DriverGroup group({.voters = 5});
+  group.elect(1);
+  group.tick_all(2);
+  // Of the voters 1 to 4 that remain, the leader cannot write, and does not hear member 3.
+  group.hold(1, DriverGroup::Port::disk);
+  group.change(1, MemberOperation::remove, 5);
+  group.settle();
+  REQUIRE_FALSE(group.node(2).membership()->contains(NodeId{5}));
+  group.is_lost = [](const Envelope& sent) {
+    return (sent.from == NodeId{3} && sent.to == NodeId{1}) ||
+           (sent.from == NodeId{1} && sent.to == NodeId{3});
+  };
+
+  group.tick_all(200);
+
+  CHECK((group.node(2).leads() || group.node(3).leads() || group.node(4).leads()));
+}
+
 TEST_CASE("The last report of a member bounds the size of commands", "[driver][reports]") {
   Reporter leader(true);
   for (const std::uint64_t limit : {5'000U, 1'000U}) {

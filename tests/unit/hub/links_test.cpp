@@ -99,6 +99,12 @@ TEST_CASE_METHOD(Linked, "A host sends each peer one numbered beat per tick", "[
   CHECK(sent(2) == Notices{77, 2, {}, true, false, Notices::kVersion, 0, 0, 100});
 }
 
+TEST_CASE_METHOD(Linked,
+                 "No snapshot is captured for a host that is connected but not yet heard",
+                 "[hub][links]") {
+  CHECK_FALSE(links.admits_snapshot(kPeer));
+}
+
 TEST_CASE_METHOD(Linked, "Notices that cannot be sent leave a gap", "[hub][links]") {
   links.on_report({kPeer, PeerState::disconnected});
   links.notify(kPeer, kSleep);

@@ -166,6 +166,21 @@ TEST_CASE("A clean stop leaves no journal, also after a crash with one") {
   CHECK(index_in(state.apply({numbered(1)})) == Index{2});
 }
 
+TEST_CASE("The fold at a stop stores no session of a command that has failed") {
+  LoneDatabase state(RocksDbOptions{});
+  state.options.database.avoid_flush_during_shutdown = false;
+  must(state.crash());
+  state.apply({encoded(OpenSession{}), numbered(1)});
+  state.machine->before_command = [](const auto&...) { throw std::runtime_error("a bug"); };
+  CHECK_THROWS(state.apply({numbered(2)}));
+
+  REQUIRE(must(state.crash()) == Index{2});
+
+  CHECK(index_in(state.apply({numbered(1)})) == Index{2});
+  CHECK(index_in(state.apply({numbered(2)})) == Index{4});
+  CHECK(state.machine->rows() == 2);
+}
+
 TEST_CASE("After a failed flush, the journal and a fold within it are written again") {
   LoneDatabase state(RocksDbOptions{});
   state.apply({encoded(OpenSession{}), numbered(1)});

@@ -1,6 +1,7 @@
 // A database that has had a background error is replaced by a new one on the same files.
 #include <cerrno>
 #include <deque>
+#include <rocksdb/merge_operator.h>
 #include <system_error>
 
 #include "rocks/settings.hpp"
@@ -42,6 +43,43 @@ TEST_CASE("After a failed flush, no command is lost or carried out again, and re
   CHECK((IndexedRows::check(reader->db->Get({}, "3", &value)) && value == "c"));
   CHECK((carried_out == 4 && must(state.sync()) == Index{4}));
   CHECK((must(state.crash()) == Index{4} && state.machine->rows("copy") == 4));
+}
+
+TEST_CASE("A reopening repeats no write that is in the files already") {
+  struct Appending final : rocksdb::AssociativeMergeOperator {
+    bool Merge(const rocksdb::Slice& /*key*/,
+               const rocksdb::Slice* before,
+               const rocksdb::Slice& value,
+               std::string* after,
+               rocksdb::Logger* /*log*/) const override {
+      *after = (before == nullptr ? "" : before->ToString()) + value.ToString();
+      return true;
+    }
+    [[nodiscard]] const char* Name() const override { return "appending"; }
+  };
+  RocksDbOptions options{.sessions = false};
+  options.database.merge_operator = std::make_shared<Appending>();
+  Barrier barrier;
+  LoneDatabase state(options);
+  state.machine->before_command = [](const Command& command, auto& batch) {
+    IndexedRows::check(batch.Merge("all", command.payload.view()));
+  };
+  // While this callback blocks, raftkit does not learn that the first flush has succeeded.
+  state.machine->async_sync(base::SyncCallback{[&](const auto&...) { barrier.pass(); }});
+  barrier.await_arrival();
+  state.apply({"a"});
+  state.compact();
+  state.apply({"b"});
+  state.files.is_full = true;
+  CHECK_THROWS(state.compact());
+  state.files.is_full = false;
+  barrier.open();
+
+  state.apply({"c"});
+
+  std::string all;
+  IndexedRows::check(state.machine->database()->db->Get({}, "all", &all));
+  CHECK(all == "abc");
 }
 
 TEST_CASE("A compaction that does not fit holds up neither commands nor flushes") {

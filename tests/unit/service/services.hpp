@@ -7,25 +7,9 @@
 #include "raftkit/service.hpp"
 
 #include "support/launched_members.hpp"
-#include "support/printing.hpp"
+#include "support/results.hpp"
 
 namespace raftkit::test {
-
-template <class T>
-T must(Result<T> result) {
-  require_done(result);
-  if constexpr (!std::is_void_v<T>) return *std::move(result);
-}
-
-template <class T>
-error_code error_of(const Result<T>& result) {
-  return result ? error_code() : result.error().code();
-}
-
-template <class T>
-std::string message_of(const Result<T>& result) {
-  return result ? "" : result.error().message();
-}
 
 /// Returns the answer to a command.
 inline std::string ask(const Replica& replica, std::string_view command) {

@@ -1,5 +1,5 @@
-// The cluster time, timers, watches and the work of leaders, through Service. The simulator tests
-// the first three under faults.
+// The cluster time, timers, watches and the work of leaders, through Service. tests/unit/timers has
+// the rules of the first three, in virtual time.
 #include <atomic>
 #include <chrono>
 #include <cstddef>
@@ -7,7 +7,6 @@
 #include <future>
 #include <memory>
 #include <mutex>
-#include <sstream>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -79,24 +78,6 @@ class SlowQueries final : public Leases {
 
 }  // namespace
 
-TEST_CASE("The time of an idle group outlasts a restart of each member", "[service][T2]") {
-  Timed cluster(3);
-  cluster.start_founders();
-  const std::uint64_t before = time_of(cluster[0]);
-  for (std::size_t each = 0; each < 3; ++each)
-    must(cluster[each].read_index());
-  *cluster.now += 25'000;
-
-  for (std::size_t each = 0; each < 3; ++each) {
-    cluster.stop(each);
-    const auto clock = cluster.start(each).node()->state_machine().clock_of_sessions();
-    wait_until([&] { return clock->now() > before + 24'900; });
-  }
-
-  for (std::size_t each = 0; each < 3; ++each)
-    CHECK(time_of(cluster[each]) - before - 24'900 <= 100);
-}
-
 TEST_CASE("The leader replaces the stamp of a proposer", "[service][T1]") {
   Timed cluster(3);
   cluster.start_founders();
@@ -109,20 +90,6 @@ TEST_CASE("The leader replaces the stamp of a proposer", "[service][T1]") {
   }
 
   CHECK(time_of(cluster[0]) == before);
-}
-
-TEST_CASE("A pause of more than 30 days causes no jump afterwards", "[service][T1]") {
-  Timed cluster(1);
-  const Service& member = cluster.start(0);
-  const auto plain_time = [&] {
-    return std::stoull(std::string(must(member.forward(PlainCommand{text("time")})).result.view()));
-  };
-  must(member.read_index());
-  const std::uint64_t before = plain_time();
-  *cluster.now += 45 * kDay;
-
-  CHECK(plain_time() == before + 30 * kDay);
-  CHECK(plain_time() == before + 30 * kDay);
 }
 
 TEST_CASE("A timer ends a lease once, and wakes a watch", "[service][T4]") {
@@ -140,20 +107,6 @@ TEST_CASE("A timer ends a lease once, and wakes a watch", "[service][T4]") {
 
   CHECK(must(ended.get()).view() == "free");
   CHECK(must(service.query(text("counts"))).view() == "1 1 0");
-}
-
-TEST_CASE("A deadline after more than 30 days gets one command, and in time", "[service][T4]") {
-  Timed cluster(1);
-  const Service& member = cluster.start(0);
-  CHECK(ask(member, "take " + std::to_string(50 * kDay)) == "granted");
-  const Index granted = must(member.read_index());
-
-  *cluster.now += 30 * kDay;
-  wait_until([&] { return must(member.status()).applied > granted; });
-  *cluster.now += 20 * kDay;
-
-  CHECK(must(member.watch(text("state"), text("held"))).view() == "free");
-  CHECK(must(member.query(text("counts"))).view() == "1 1 0");
 }
 
 TEST_CASE("A watch ends with its stop token, and with the service", "[service]") {
@@ -186,42 +139,6 @@ TEST_CASE("Watches beyond their memory are refused until others have ended", "[s
   wait_until([&] { return refusal() == Errc::overloaded; });
   stop.request_stop();
   wait_until([&] { return refusal() == Errc::timed_out; });
-}
-
-TEST_CASE("A host without a replica watches and forwards, also through a move", "[service]") {
-  Timed cluster(1);
-  Service& first = cluster.place(0);
-  time_of(first);
-  const Service& second = cluster.place(1);
-  time_of(second);
-  REQUIRE(error_of(second.status()) == Errc::stopped);
-  auto here = begin_watch(first, "free");
-  auto there = begin_watch(second, "free");
-  const SessionId session{must(second.forward(OpenSession{})).index.value};
-  wait_until([&] { return must(first.host_status()).awake <= 1; });  // The list is polled.
-
-  must(first.retire(first.self().id));
-  wait_until([&] { return error_of(first.status()) == Errc::stopped; });
-  const SessionCommand take{session, 1, 1, text("take 1000")};
-
-  CHECK(must(first.forward(take)).result.view() == "granted");
-  CHECK(must(second.forward(take)).result.view() == "granted");
-  CHECK(must(here.get()).view() == "held");
-  CHECK(must(there.get()).view() == "held");
-  must(first.forward(CloseSession{session}));
-  CHECK(error_of(first.forward(take)) == Errc::session_expired);
-  CHECK(error_of(first.replica(GroupId{9}).watch({}, {})) == Errc::not_found);
-}
-
-TEST_CASE("A routed forward() needs sessions", "[service]") {
-  Timed cluster(1);
-  cluster.machine = [](const auto&) { return std::make_unique<Leases>(); };
-  const Service& host = cluster.place(0);
-
-  CHECK(error_of(host.forward(OpenSession{})) == Errc::invalid_argument);
-  CHECK(error_of(host.forward(SessionCommand{SessionId{5}, 1, 1, text("take 1")})) ==
-        Errc::invalid_argument);
-  CHECK(must(host.query(text("state"))).view() == "free");
 }
 
 TEST_CASE("A parallel query holds up neither commands nor other queries", "[service]") {
@@ -299,15 +216,6 @@ TEST_CASE("A placed host does the work of its own groups only", "[service]") {
   CHECK(must(cluster.place(0, options).watch(text("state"), text("free"))).view() == "held");
   cluster.stop(0);
   CHECK(calls == 1);
-}
-
-TEST_CASE("Errors and IDs can be printed", "[service]") {
-  std::ostringstream out;
-
-  out << Error(Errc::stopped, "why") << ' ' << NodeId{255} << ' ' << GroupId{255} << ' '
-      << SessionId{7} << ' ' << EntryId{Term{2}, Index{30}};
-
-  CHECK(out.str() == "why ff 255 7 2/30");
 }
 
 }  // namespace raftkit::test::cluster_time

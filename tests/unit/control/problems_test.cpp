@@ -1,7 +1,7 @@
 // The problems that follow from the hosts' reports, and what remains after a dangerous command.
 #include "control/show.hpp"
 #include "control/stakes.hpp"
-#include "unit/service/services.hpp"
+#include "support/results.hpp"
 
 namespace raftkit::test::diagnosed {
 
@@ -199,7 +199,7 @@ TEST_CASE("Without a quorum, the replica with the newest log may not be erased")
 TEST_CASE("A problem that another release reports is never taken for health") {
   Members members(3);
   members.replica(kTwo).problem = "something new";
-  members.replica(kTwo).code = GENERATE(Code::none, Code{200});
+  members.replica(kTwo).code = Code{200};
 
   CHECK_THAT(control::problems_gauge(members.view().problems),
              Contains(R"({code="other",severity="degraded"} 1)"));

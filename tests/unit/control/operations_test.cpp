@@ -1,0 +1,158 @@
+// The commands of raftkit-ctl, carried out by hosts in virtual time. tests/control runs the tool.
+#include <map>
+
+#include "base/records.hpp"
+#include "control/operation.hpp"
+#include "support/virtual_cluster.hpp"
+
+namespace raftkit::test::operations {
+
+using Catch::Contains;
+using Kind = control::Reply::Kind;
+
+/// Three placed hosts with two groups.
+class Operated : public VirtualCluster {
+ public:
+  Operated() : VirtualCluster(3, 2) {
+    found();
+    for (std::size_t each = 0; each < 3; ++each)
+      serve((*this)[each]);
+  }
+  Operated(const Operated&) = delete;
+  Operated(Operated&&) = delete;
+  Operated& operator=(const Operated&) = delete;
+  Operated& operator=(Operated&&) = delete;
+  ~Operated() = default;
+
+  /// Lets a host that has started answer the surveys of the others.
+  void serve(VirtualHost& host) {
+    const control::Target& target = targets_[host.id()] = {
+        .engine = &host.manager().engine(),
+        .self = host.self(),
+        .data_directory = {},
+        .options = {},
+        .events = std::make_shared<control::RecentEvents>(host.log),
+        .vitals = std::make_shared<control::Vitals>(config::MemberOptions(), 0),
+        .host = &host.manager(),
+        .cluster = &host.placement(),
+        .readiness = std::make_shared<control::Readiness>(false)};
+    target.engine->host_requests().serve(runtime::Topic::report,
+                                         [target](NodeId, const Bytes&, auto reply) {
+                                           reply(base::encode_record(target.make_report()));
+                                         });
+  }
+
+  control::Reply run(std::size_t number, const control::Request& request) {
+    const control::Target& target = targets_.at((*this)[number].id());
+    const std::stop_source stop;
+    control::Reply reply;
+    run_outside([&] {
+      reply = control::Operation(
+                  target, request, stop.get_token(), {[](const std::string&) {}, nullptr})
+                  .run();
+    });
+    return reply;
+  }
+  /// Returns the text of a command that must succeed.
+  std::string must_run(std::size_t number,
+                       const std::vector<std::string>& words,
+                       std::optional<GroupId> group = {}) {
+    const control::Reply reply =
+        run(number, {.words = words, .group = group, .is_confirmed = true});
+    INFO(reply.text);
+    CHECK(reply.kind == Kind::done);
+    return reply.text;
+  }
+  std::string refusal(std::size_t number,
+                      const std::vector<std::string>& words,
+                      std::optional<GroupId> group = {}) {
+    const control::Reply reply =
+        run(number, {.words = words, .group = group, .is_confirmed = true});
+    INFO(reply.text);
+    CHECK((reply.kind == Kind::failed || reply.kind == Kind::unwell));
+    return reply.text;
+  }
+
+ private:
+  std::map<NodeId, control::Target> targets_;
+};
+
+TEST_CASE("The status names a dead host, and no further host may stop") {
+  Operated cluster;
+  CHECK_THAT(cluster.must_run(0, {"status"}), Contains("All is well"));
+  CHECK_THAT(cluster.must_run(0, {"may-stop"}), Contains("Yes"));
+
+  cluster[2].kill();
+  cluster.pass(seconds(10));
+
+  CHECK_THAT(cluster.refusal(0, {"status"}), Contains("host2 is unreachable"));
+  CHECK_THAT(cluster.refusal(0, {"may-stop"}), Contains("would have no working quorum"));
+  CHECK_THAT(cluster.must_run(0, {"may-stop", "host2"}), Contains("Yes"));
+  cluster.serve(cluster[2].start());
+  CHECK_THAT(cluster.must_run(0, {"wait"}), Contains("All is well"));
+}
+
+TEST_CASE("The tables list the groups and the members, and a wrong group is refused") {
+  Operated cluster;
+
+  CHECK_THAT(cluster.must_run(0, {"groups"}), Contains("GROUP") && Contains("host1"));
+  CHECK_THAT(cluster.must_run(0, {"members"}, GroupId{1}), Contains("host2") && Contains("leader"));
+  CHECK_THAT(cluster.run(0, {.words = {"status"}, .is_json = true}).text, Catch::StartsWith("{"));
+  CHECK_THAT(cluster.refusal(0, {"members"}), Contains("name the group with --group"));
+  CHECK_THAT(cluster.refusal(0, {"members"}, GroupId{9}), Contains("no host that answers has"));
+}
+
+TEST_CASE("An operator pauses the placement, and adds and removes a group") {
+  Operated cluster;
+
+  cluster.must_run(0, {"pause"});
+  CHECK(cluster[0].status().is_paused);
+  cluster.must_run(1, {"resume"});
+  CHECK_FALSE(cluster[1].status().is_paused);
+  cluster.must_run(0, {"add-group"}, GroupId{7});
+  CHECK(cluster[0].ask(GroupId{7}) == "1");
+  CHECK(cluster.run(0, {.words = {"remove-group"}, .group = GroupId{7}}).kind == Kind::question);
+  CHECK(cluster[0].ask(GroupId{7}) == "2");
+  cluster.must_run(0, {"remove-group"}, GroupId{7});
+  CHECK(error_of(cluster[0].query(GroupId{7})) == Errc::not_found);
+}
+
+TEST_CASE("The retirement of a host ends when it is empty") {
+  Operated cluster;
+  cluster.serve(cluster[3].start());
+  cluster.settle();
+
+  cluster.must_run(0, {"retire", "host1"});
+
+  CHECK(cluster[0].status().hosts.at(1).is_empty);
+  cluster.must_run(0, {"unretire", "host1"});
+  CHECK_FALSE(cluster[0].status().hosts.at(1).is_retired);
+  CHECK_THAT(cluster.refusal(0, {"retire", "nobody"}), Contains("nobody"));
+}
+
+TEST_CASE("A recovery is refused beside a quorum, and lets the last host serve") {
+  Operated cluster;
+  cluster.refusal(0, {"recover"});
+  cluster.refusal(0, {"recover"}, GroupId{0});
+  cluster[1].kill();
+  cluster[2].kill();
+  cluster.pass(seconds(10));
+  CHECK_THAT(cluster.refusal(0, {"status"}), Contains("recover"));
+
+  cluster.must_run(0, {"recover"});
+
+  CHECK(cluster[0].ask(GroupId{0}) == "2");
+  CHECK(cluster[0].ask(GroupId{1}) == "2");
+}
+
+TEST_CASE("A held level reaches every host, and cannot be lower than the present one") {
+  Operated cluster;
+
+  cluster.refusal(0, {"hold-level", "0"});
+  cluster.must_run(0, {"hold-level", "1"});
+  CHECK(cluster[2].placement().list()->held_level() == 1U);
+  cluster.must_run(1, {"release-level"});
+  CHECK_FALSE(cluster[1].placement().list()->held_level());
+}
+
+}  // namespace raftkit::test::operations
