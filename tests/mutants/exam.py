@@ -52,9 +52,10 @@ UNIT = {
     "src/core/": ["core", "driver"],
     "src/driver/": ["driver", "hub", "runtime"],
     "src/hub/": ["hub", "host"],
-    "src/runtime/": ["runtime", "host"],
-    "src/placement/": ["service"],
-    "src/control/": ["service"],
+    "src/runtime/": ["timers", "runtime", "host"],
+    "src/placement/": ["placement", "timers", "placed_service"],
+    "src/control/": ["control", "service"],
+    "src/rocks/": ["rocksdb"],
     "src/storage/": ["storage", "shared_log", "testing"],  # The last one runs the conformance suites.
     "src/assembly/": ["assembly", "runtime", "backup", "guards"],
     "src/sessions/": ["sessions"],
@@ -65,10 +66,10 @@ UNIT = {
     "examples/kvstore/": ["kvstore", "kvstore_rpc", "kvstore_server"],
 }
 # Repairs and witnesses span layers. Their tests run first if the mutant's Expect line begins with one of these patterns.
-UNIT_OF_FEATURE = {"Repair": ["guards"], r"(SITE|P)\d": ["witness"], r"R\d|Guard": ["service"]}
+UNIT_OF_FEATURE = {"Repair": ["guards"], r"(SITE|P)\d": ["witness"], r"R\d|Guard": ["placement", "control"]}
 ALL_UNIT = sorted({folder for folders in [*UNIT.values(), *UNIT_OF_FEATURE.values()] for folder in folders})
 PROGRAM_OF = {folder: f"unit_{program}"
-              for program, folders in re.findall(r"^unit_program\((\w+) FOLDERS ([a-z_ ]+)", (ROOT / "tests/unit/CMakeLists.txt").read_text(),
+              for program, folders in re.findall(r"^ *unit_program\((\w+) FOLDERS ([a-z_ ]+)", (ROOT / "tests/unit/CMakeLists.txt").read_text(),
                                                  re.MULTILINE) for folder in folders.split()}
 PROGRAMS = sorted({PROGRAM_OF[folder] for folder in ALL_UNIT}) + ["raftkit-conformance", "property_cores", "raftkit-sim"]
 # CPU seconds that a program may take, and seconds by the clock: several times what it takes without a mutant.
@@ -172,6 +173,7 @@ def simulator_lane(changed, options):
 def simulate(flags, cpu, options):
     result = {"killed": False, "cpu": cpu, "by": None, "seeds": 0}
     portion = 4 * options.jobs
+    missed = {}  # the first missed budget of each seed
     while result["seeds"] < options.seeds and result["cpu"] < SIMULATOR_CPU_SECONDS:
         first = result["seeds"] + 1
         count = min(portion, options.seeds - result["seeds"])
@@ -189,6 +191,11 @@ def simulate(flags, cpu, options):
         if run.status != 0:
             return {**result, "killed": True, "seeds": first, "by": run.ending()}
         result["seeds"] += count
+        for budget, seed in re.findall(r"missed budget: (.*)\n  raftkit-sim --seed (\d+)", run.output):
+            missed.setdefault(seed, budget)
+        if 100 * len(missed) > max(result["seeds"], 400):
+            budget = next(iter(missed.values()))
+            return {**result, "killed": True, "by": property_of(budget), "failure": budget}
         portion = min(2 * portion, 96)
     return result
 
