@@ -94,7 +94,7 @@ class HostedReplicas final : public Replicas {
 
   void start(std::uint64_t group, StateMachine& machine, Started started) override {
     host_->async_start_group(GroupId{group},
-                             node_options_,
+                             GroupOptions{.node = node_options_},
                              machine,
                              [started = std::move(started)](Result<std::unique_ptr<Node>> node) {
                                started(value_or_give_up(std::move(node)));
