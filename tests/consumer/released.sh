@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds programs that were written for a released version, unchanged, against today's installed library, and runs them.
+# Builds programs that were written for a released version against today's installed library, and runs them.
 #
 # usage: released.sh BUILD-DIRECTORY SCRATCH-DIRECTORY PORT examples COMMIT
 #        released.sh BUILD-DIRECTORY SCRATCH-DIRECTORY PORT queue|sqlite|ledger|metastore|respkv|workq|seats SOURCE-DIRECTORY
@@ -36,6 +36,7 @@ case $4 in
     fi
     git -C "$root" archive "$5" examples | tar --extract
     cp "$root/tests/consumer/released_examples.cmake" examples/CMakeLists.txt
+    sed -i 's/{.added = raftkit::Member{\*member}}/raftkit::ReplicaOptions{}/' examples/shards/service.hpp # the changelog's upgrade step
     build examples
     build/raw_node/raw_node | diff examples/raw_node/expected.txt -
     build/simulated/simulated
