@@ -19,7 +19,7 @@ class ReleaseCheck(unittest.TestCase):
     def setUp(self) -> None:
         self.root = pathlib.Path(tempfile.mkdtemp())
         self.addCleanup(shutil.rmtree, self.root)
-        files = {".gitignore": "/build/\n", "src/cmake/debian_packages.sh": PACKAGES,
+        files = {".gitignore": "/build/\n", "src/cmake/debian_packages.sh": PACKAGES, "tests/runner/selection.py": "print(1)",
                  **dict.fromkeys((".ci/run", "tests/run.sh", "bin/kube-apiserver", "bin/kubectl"), STAND_IN),
                  **{name: (ROOT / name).read_text() for name in (".ci/release", ".ci/common.sh")}}
         for name, text in files.items():
