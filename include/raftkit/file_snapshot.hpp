@@ -27,8 +27,9 @@ class FileSnapshots {
   /// A callback of the state machine. An exception counts as state_machine_failed.
   using Callback = std::function<Result<void>(const std::string& path)>;
 
-  /// Creates `directory` for the temporary files, and removes everything in it. Choose a
-  /// subdirectory of the state machine's directory, so that files can be renamed from it.
+  /// Keeps the temporary files in `directory`, which it creates if necessary. It takes the names
+  /// `raftkit-staging-N` there, removes what a crash has left of them, and touches nothing else.
+  /// Choose the state machine's directory or one inside it, so that files can be renamed from it.
   /// Errors: those of Disk.
   [[nodiscard]] static Result<FileSnapshots> open(Disk& disk, std::string directory);
 

@@ -112,6 +112,8 @@ leveldb::Status LevelDbEnv::CreateDir(const std::string& directory) {
 }
 
 leveldb::Status LevelDbEnv::RemoveDir(const std::string& directory) {
+  if (const auto names = shared_.disk().list(directory); names && !names->empty())
+    return leveldb::Status::IOError(directory, "the directory is not empty");
   const auto removed = shared_.disk().remove_tree(directory);
   return removed ? leveldb::Status::OK() : to_status(removed.error());
 }

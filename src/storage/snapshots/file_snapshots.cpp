@@ -11,6 +11,8 @@ namespace raftkit::storage {
 
 namespace {
 
+constexpr const char* kStagingPrefix = "raftkit-staging-";
+
 /// The temporary directory of one source or sink. The snapshot lies inside of it, so that files
 /// which a database creates beside the snapshot are removed too.
 class StagingDirectory {
@@ -155,11 +157,16 @@ class InstallingSink final : public SnapshotSink {
 }  // namespace
 
 Result<FileSnapshots> FileSnapshots::open(Disk& disk, std::string directory) {
-  // A host opens this for each replica, and creating it again would cost a sync.
-  if (const auto names = disk.exists(directory) ? disk.list(directory) : Errc::not_found;
-      names && names->empty())
+  if (disk.exists(directory)) {
+    const auto names = disk.list(directory);
+    if (!names) return names.error();
+    for (const std::string& name : *names) {
+      if (!name.starts_with(kStagingPrefix)) continue;
+      if (auto removed = disk.remove_tree(archive_path(directory, name)); !removed)
+        return std::move(removed).error();
+    }
     return FileSnapshots(disk, std::move(directory));
-  if (auto removed = disk.remove_tree(directory); !removed) return std::move(removed).error();
+  }
   // On a full disk the state must still open. Each snapshot creates what is missing.
   if (auto made = disk.create_directories(directory); !made && made.error() != Errc::out_of_space)
     return std::move(made).error();
@@ -183,7 +190,7 @@ std::unique_ptr<SnapshotSink> FileSnapshots::restore(Callback install) {
 }
 
 std::string FileSnapshots::next_directory() {
-  return directory_ + "/" + std::to_string(++used_directories_);
+  return directory_ + "/" + kStagingPrefix + std::to_string(++used_directories_);
 }
 
 std::unique_ptr<SnapshotSource> make_file_snapshot_source(Disk& disk,

@@ -1,5 +1,6 @@
 // The part of FileSnapshots that replaces a directory. Each restore makes the next directory
 // state-N, and the one with the highest number holds the state.
+#include <algorithm>
 #include <charconv>
 #include <set>
 
@@ -15,6 +16,10 @@ constexpr std::string_view kGenerationPrefix = "state-";
 
 std::string generation_name(std::uint64_t number) {
   return std::string(kGenerationPrefix) + std::to_string(number);
+}
+
+bool is_number(const std::string& name) {
+  return name.find_first_not_of("0123456789") == std::string::npos;
 }
 
 std::set<std::uint64_t> generations_among(const std::vector<std::string>& names) {
@@ -53,7 +58,13 @@ Result<FileSnapshots> FileSnapshots::open_directory(Disk& disk, const std::strin
   if (auto made = disk.create_directories(home); !made) return std::move(made).error();
   // After a kill between rename and sync, a power cut could still take the newest name back.
   if (auto synced = disk.sync_directory(home); !synced) return std::move(synced).error();
-  auto snapshots = open(disk, home + "/staging");
+  const std::string staging = home + "/staging";
+  // Before 0.8.0, the temporary directories there had bare numbers.
+  if (const auto left = disk.list(staging);
+      left && !left->empty() && std::ranges::all_of(*left, is_number)) {
+    if (auto removed = disk.remove_tree(staging); !removed) return std::move(removed).error();
+  }
+  auto snapshots = open(disk, staging);
   if (!snapshots) return snapshots;
   const auto names = disk.list(home);
   if (!names) return names.error();

@@ -6,6 +6,7 @@
 #include "storage/snapshots/unpacking_store.hpp"
 
 #include <array>
+#include <charconv>
 #include <mutex>
 #include <optional>
 #include <set>
@@ -133,7 +134,9 @@ class UnpackedTrees : public std::enable_shared_from_this<UnpackedTrees> {
     if (!names) return names.error();
     for (const std::string& name : *names) {
       const std::string root = directory_ + "/" + name;
-      if (!name.ends_with(kTreeSuffix) || used->contains(root)) continue;
+      std::uint64_t number = 0;
+      std::from_chars(name.data(), name.data() + name.size(), number);
+      if (root != root_of(number) || used->contains(root)) continue;
       // Without this sync, a power loss could bring back a reference to the removed tree.
       if (auto synced = disk_.sync_directory(directory_); !synced) return synced;
       if (auto removed = disk_.remove_tree(root); !removed) return removed;

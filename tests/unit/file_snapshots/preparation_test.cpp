@@ -77,4 +77,21 @@ TEST_CASE("A transport that stops while a source is prepared waits for it, and d
   CHECK(transfer.disk.files().empty());
 }
 
+TEST_CASE("Opening the snapshots removes only their own temporary files", "[storage][snapshot]") {
+  testing::MemoryDisk disk;
+  for (const char* name : {"/home/database", "/home/1"})
+    write_tree(disk, name, sample_tree());
+  const std::vector<std::string> own = disk.files();
+  auto snapshots = storage::FileSnapshots::open(disk, "/home").value();
+  const auto unread = snapshots.capture({}, [&](const std::string& path) {
+    write_tree(disk, path, sample_tree());
+    return Result<void>();
+  });
+  REQUIRE(disk.files().size() > own.size());
+
+  REQUIRE(storage::FileSnapshots::open(disk, "/home"));
+
+  CHECK(disk.files() == own);
+}
+
 }  // namespace raftkit::test::preparation
