@@ -32,7 +32,7 @@ def first_event(cluster: Cluster, revision: int) -> dict:
 
 def bumped_revision_can_be_watched_and_saved(cluster: Cluster) -> None:
     start(cluster).must("kv/put", key=b"key")
-    restore(cluster, save(cluster), f"--bump-revision={BUMP}", "--mark-compacted")
+    restore(cluster, save(cluster))
     shown = json.loads(ctl(cluster, 0, "snapshot", "status", save(cluster), "-w", "json"))
     expect_equal("the revision of the second backup", shown["revision"], BUMP + 2)
     member = restore(cluster, save(cluster))

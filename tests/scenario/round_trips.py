@@ -79,6 +79,8 @@ class Site:
 
     def restore(self, program: str, members: int, tool: str, path: str, *options: str) -> None:
         backups.replace(self.cluster, program, members)
+        if tool == self.kvstore and not any("bump" in each for each in options):
+            options += ("--bump-revision=0",)
         for member in range(members):
             succeeded(restore_member(self.cluster, member, tool, path, *options))
         self.start()

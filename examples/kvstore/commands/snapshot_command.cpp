@@ -124,8 +124,8 @@ int parse_and_run(const config::OptionTable& table,
 struct RestoreFlags {
   config::MemberOptions member;
   bool skip_hash_check = false;
-  std::int64_t bump_revision = 0;
-  bool mark_compacted = false;
+  std::int64_t bump_revision = 1'000'000'000;  // over a week at 1,500 writes per second
+  bool mark_compacted = true;
 };
 
 void add_restored_member(config::OptionTable& table, config::MemberOptions& member) {
@@ -161,12 +161,12 @@ void add_restored_data(config::OptionTable& table, RestoreFlags& flags) {
   table.add({.name = "bump-revision",
              .group = "Data",
              .help = "Number to add to the revision, so that clients do not see a revision twice. "
-                     "Use the same value for all members. Requires --mark-compacted."},
+                     "Use the same value for all members. 0 keeps the revisions and the history."},
             config::bind(flags.bump_revision, {.minimum = 0, .maximum = {}}));
   table.add({.name = "mark-compacted",
              .group = "Data",
              .help = "Compact the history up to the new revision, so that watchers of older "
-                     "revisions start again. Requires --bump-revision."},
+                     "revisions start again. It has no effect with --bump-revision=0."},
             config::bind(flags.mark_compacted));
 }
 
@@ -174,10 +174,8 @@ Result<void> check_restore_flags(RestoreFlags& flags) {
   if (flags.bump_revision > 0 && !flags.mark_compacted) {
     return Error(Errc::invalid_option,
                  "--bump-revision=" + std::to_string(flags.bump_revision) +
-                     " requires --mark-compacted: add that flag");
+                     " requires --mark-compacted: to keep the history, give --bump-revision=0");
   }
-  if (flags.bump_revision == 0 && flags.mark_compacted)
-    return Error(Errc::invalid_option, "--mark-compacted requires a --bump-revision above 0");
   (void)config::complete(flags.member);  // the last line of the output names the data directory
   return config::validate(flags.member);
 }

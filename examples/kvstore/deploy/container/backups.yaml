@@ -30,14 +30,17 @@ spec:
           containers:
             - name: backup
               image: kvstore:0.8.0
-              env:
-                - name: ETCDCTL_ENDPOINTS
-                  value: http://kvstore:2379
               command:
                 - sh
                 - -ec
                 - |
                   cd /backups
+                  # Only a healthy member is sure to have all acknowledged writes.
+                  for member in 0 1 2; do
+                    export ETCDCTL_ENDPOINTS=http://kvstore-$member.kvstore-peers:2379
+                    etcdctl endpoint health && break
+                  done
+                  etcdctl endpoint health
                   etcdctl --command-timeout=15m snapshot save new
                   test "$(head -c -32 new | sha256sum | cut -c1-64)" = "$(tail -c 32 new | xxd -p -c 32)"
                   mv new "kvstore-$(date +%Y%m%d-%H%M%S).db"
