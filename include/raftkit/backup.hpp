@@ -41,6 +41,8 @@ struct BackupOptions {
   storage::Disk* disk = nullptr;
   /// Called after each piece of at most 256 KiB, on the thread that reads or writes the file.
   std::function<void(const BackupProgress&)> progress = {};
+  /// Lets a member without a quorum save what it has applied, which may lack acknowledged commands.
+  bool may_be_stale = false;
 };
 
 /// Writes all of `source` to PATH.tmp, and renames that file to `path` when it is complete and
@@ -100,12 +102,13 @@ class BackupTask {
 /// A callback that receives the result of async_backup().
 using BackupHandler = std::function<void(Result<BackupInfo>)>;
 
-/// Captures the state that `node` has applied, and writes it with write_backup() on a new thread
-/// while the node continues to serve. A follower may lag: to include every acknowledged write, wait
-/// for a linearizable read first. `done` is called once, on that thread, and must not throw.
+/// Captures the state after a linearizable read, so that it has every acknowledged command. It then
+/// writes it with write_backup() on a new thread, while the node continues to serve. `done` is
+/// called once, on that thread, and must not throw.
 ///
 /// Errors:
 /// - stopped: The task was destroyed.
+/// - no_leader, timed_out: The node reaches no quorum, or lags. See BackupOptions::may_be_stale.
 /// - unavailable: The node has not applied any entry yet.
 /// - overloaded: No thread could be started. `done` then runs inside this function, which returns
 ///   null.

@@ -99,6 +99,8 @@ struct LaunchOptions {
   std::shared_ptr<Tunnel> tunnel = nullptr;
   /// Restricts raftkit-ctl, or turns it off.
   ControlOptions control = {};
+  /// Lets --force-new-cluster split a cluster whose quorum answers, as etcd does.
+  bool may_split_cluster = false;
 };
 
 /// The arguments of launch_host().

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,9 @@ struct MemberSettings {
   /// How long after a heartbeat the member supports no other leader. It is 0 without
   /// NodeOptions::lease_reads.
   std::uint64_t promise_milliseconds = 0;
+  /// Whether the member's state machine has a StateMachine::clock_of_sessions(). It is empty for a
+  /// witness, and for a release before 0.8.0.
+  std::optional<bool> has_sessions = {};
 
   friend bool operator==(const MemberSettings&, const MemberSettings&) = default;
 };

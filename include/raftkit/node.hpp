@@ -265,7 +265,7 @@ class Node {
         token);
   }
 
-  /// Writes the applied state to the backup file `path`, and completes with
+  /// Writes the current state to the backup file `path`, and completes with
   /// void(Result<BackupInfo>). The rules and errors are those of raftkit::async_backup().
   /// Destroying the node cancels the backup. It needs raftkit::assembly.
   template <class CompletionToken>

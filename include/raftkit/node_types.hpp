@@ -192,7 +192,7 @@ struct NodeOptions {
   HealthOptions health = {};
   /// Lets the member take part at once, although an earlier run has stopped with a verdict, for
   /// example because it seemed to have lost data. If the verdict was right, acknowledged commands
-  /// can be lost. Set it for one start only.
+  /// can be lost. Set it for one start only; launch() and launch_host() ignore it at the next.
   bool withdraw_verdict = false;
   /// A member that gets a verdict keeps running, and waits until the others accept it, as it would
   /// after a restart. It then reports NodeStatus::has_verdict instead of a failure. A host with a

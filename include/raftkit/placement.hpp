@@ -21,7 +21,9 @@ class OptionTable;
 /// leaders, replaces dead hosts, and lets any host serve any group. Give all hosts the same values,
 /// except for `zone`, `machine` and `max_disk_use`.
 struct PlacementOptions {
-  /// The number of groups, at most 100,000. Raising it adds groups, and lowering it removes none.
+  /// The number of groups of a new cluster, at most 100,000. Programs map their keys by it, so a
+  /// host with another number serves no call, unless Service::add_groups() or remove_groups() has
+  /// prepared the change.
   std::uint64_t groups = 0;
   /// The number of replicas of each group, from 1 to 9. Groups have fewer while there are too few
   /// hosts. Lowering it removes replicas once all hosts have the new value.
@@ -31,7 +33,8 @@ struct PlacementOptions {
   /// The name that this host shares with those that may fail with it. A group's replicas lie in as
   /// many zones as possible. A host without a zone shares it with no other.
   std::string zone = {};
-  /// Hosts with the same name here never have replicas of the same group. It may be empty.
+  /// Hosts with the same name here never have replicas of the same group. If it is empty, hosts on
+  /// the same running Linux kernel avoid each other where they can.
   std::string machine = {};
   /// A host or a replica that has not worked for this long is replaced. It should outlast a reboot.
   std::chrono::nanoseconds replace_after = std::chrono::minutes(10);

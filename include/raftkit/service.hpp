@@ -431,9 +431,10 @@ class Replica {
     return call(std::move(done), &Replica::start_compare, limits);
   }
 
-  /// Writes the applied state to the backup file `path`, and gives a Result<BackupInfo>. Call
-  /// read_index() first if the backup must have all acknowledged commands. The Service's destructor
-  /// cancels the call. After an error, an earlier file at `path` is unchanged.
+  /// Writes the state to the backup file `path`, and gives a Result<BackupInfo>. The backup has all
+  /// commands that were acknowledged before the call, unless BackupOptions::may_be_stale is set.
+  /// The Service's destructor cancels the call. After an error, an earlier file at `path` is
+  /// unchanged.
   ///
   /// Errors:
   /// - not_found: The directory does not exist.

@@ -28,8 +28,9 @@ namespace runtime {
 class GroupClock;
 }
 
-/// The log index of the entry that opened the session; never 0. Easy to guess: who lets strangers
-/// in must check by its own means that a session belongs to the client that names it.
+/// The ID of a session, from 1 to below 2^53. It is the log index of the entry that opened the
+/// session, and after a restore or a recovery a random number. It is no secret: a server must check
+/// by its own means that a session belongs to the client that names it.
 struct SessionId : detail::StrongInt<SessionId> {
   using StrongInt::StrongInt;
 };
@@ -64,6 +65,7 @@ struct PlainCommand {
 
 struct OpenSession {
   SessionOptions options;
+  SessionId id = {};  ///< Leave it 0. After a restore or a recovery, the leader draws it.
 };
 
 struct SessionCommand {
@@ -195,7 +197,8 @@ class ClusterClock {
 /// A state machine in memory and, in front of it, the sessions of its clients: they are part of its
 /// state, of its snapshots, and of nothing else. The wrapped state machine sees the commands within
 /// the requests, each at the index of its entry, and need not know of sessions; `results` are
-/// encoded SessionAnswers. Use it from a cluster's first command on: nothing else is understood. A
+/// encoded SessionAnswers. Use it from a cluster's first command on, or start a new cluster from
+/// a backup. The proposal of anything but a request fails with `malformed`. A
 /// request of a later release stops the node, with state_machine_failed: update it.
 ///
 /// Memory: per session some hundred bytes, and the answers that SessionOptions allow, each with

@@ -197,6 +197,9 @@ struct StateMachineHome {
   std::shared_ptr<LogSink> log_sink = nullptr;
   /// The host has HostLaunchOptions::placement, so it may be given any number of groups.
   bool is_placed = false;
+  /// Another member can replace a damaged state. That is not so at a forced recovery, or without
+  /// repairs.
+  bool may_repair = true;
 };
 
 /// Returns the empty state machine that every witness runs. Pass it wherever a witness has to name

@@ -11,7 +11,7 @@ foreach(layer IN ITEMS placement control service)
   list(TRANSFORM ${layer} REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/${layer}/\\0.cpp")
 endforeach()
 raftkit_layer(assembly
-  SOURCES admission.cpp advertised_urls.cpp backup_task.cpp data_directory.cpp first_start.cpp forced_cluster.cpp
+  SOURCES admission.cpp advertised_urls.cpp backup_task.cpp consent.cpp data_directory.cpp first_start.cpp forced_cluster.cpp
           host_directory.cpp host_search.cpp identity.cpp initialisation.cpp launch.cpp launch_host.cpp listen.cpp listen_probe.cpp
           log_kinds.cpp log_place.cpp placed_host.cpp program.cpp seeding.cpp service_manager_posix.cpp signal_backups.cpp
           source_seed.cpp supervisor.cpp witness.cpp

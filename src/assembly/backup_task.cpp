@@ -50,6 +50,12 @@ Result<BackupInfo> write_captured(const Capture& capture,
     return Error(Errc::is_witness,
                  "this member is a witness, which stores no data: back up a data member");
   }
+  if (!captured && (captured.error() == Errc::no_leader || captured.error() == Errc::timed_out)) {
+    return Error(captured.error().code(),
+                 "this member reaches no quorum or lags, so the backup could lack acknowledged "
+                 "commands. Back up another member, or ask for this one's state with "
+                 "BackupOptions::may_be_stale or `raftkit-ctl backup --stale`");
+  }
   if (!captured) {
     return Error(captured.error().code(),
                  "the member's state could not be captured: " + captured.error().message());
@@ -68,7 +74,9 @@ class BackupThread final : public BackupTask {
  public:
   BackupThread(Node& node, std::string path, BackupOptions options, BackupHandler done) {
     const Capture capture;
-    node.async_capture(capture);
+    runtime::Group& group = runtime::Group::of(node);
+    options.may_be_stale ? group.capture({capture, group.executor()})
+                         : group.capture_current({capture, group.executor()});
     thread_ = std::jthread(
         [capture, path = std::move(path), options = std::move(options), done = std::move(done)](
             const std::stop_token& stop) {

@@ -1,6 +1,10 @@
 #include "assembly/forced_cluster.hpp"
 
+#include <set>
+
 #include "assembly/data_directory.hpp"
+#include "base/text/text.hpp"
+#include "core/quorum.hpp"
 #include "driver/recovery.hpp"
 
 namespace raftkit::assembly {
@@ -29,14 +33,48 @@ bool is_recovery_planned(storage::Disk& disk,
   return false;
 }
 
+/// This log may not know the present members, so the first answer says who they are. A witness
+/// alone proves no quorum, because it may refuse its vote to this member.
+Result<void> check_quorum_is_lost(LogStorage& log_store,
+                                  const Identity& identity,
+                                  const PeerAccess& peers) {
+  const auto known = driver::newest_membership(log_store, {});
+  if (!known) return in_context("--force-new-cluster", known.error());
+  const auto ask = [&](const Member& member) -> std::optional<Membership> {
+    if (member.id == identity.member) return std::nullopt;
+    auto answer = peers.members(member.peer_urls, std::chrono::seconds(1));
+    if (!answer || answer->cluster != identity.cluster) return std::nullopt;
+    return std::move(answer->membership);
+  };
+  for (const Member& first : (*known)->members) {
+    const auto members = first.is_witness ? std::nullopt : ask(first);
+    if (!members) continue;
+    std::set<NodeId> running = {identity.member};
+    std::vector<std::string> urls;
+    for (const Member& each : members->members) {
+      if (!ask(each)) continue;
+      running.insert(each.id);
+      urls.push_back(each.peer_urls.front());
+    }
+    if (!core::is_quorum(*members, [&](NodeId each) { return running.contains(each); })) continue;
+    return Error(
+        Errc::invalid_option,
+        "--force-new-cluster would split the cluster, which has a quorum with the members at " +
+            config::join(urls) +
+            ". Start without the option. To give those members up, stop them first");
+  }
+  return {};
+}
+
 Result<void> force_new_cluster(storage::Disk& disk,
                                LogStorage& log_store,
                                Identity& identity,
+                               bool has_sessions,
                                const config::MemberOptions& options,
                                LogSink& log) {
   const Member self{.id = identity.member,
                     .peer_urls = config::texts(options.initial_advertise_peer_urls)};
-  const auto plan = driver::plan_to_survive(log_store, {}, self);
+  const auto plan = driver::plan_to_survive(log_store, {}, self, {.has_sessions = has_sessions});
   if (!plan) return in_context("--force-new-cluster", plan.error());
   // The new ID keeps the other members out if they come back, also those that an older copy of the
   // log does not know. It is written first, because a crash may interrupt what follows.
@@ -47,12 +85,11 @@ Result<void> force_new_cluster(storage::Disk& disk,
     return written;
   if (const std::string path = options.data_dir + kRecoveryPlan; disk.exists(path))
     static_cast<void>(disk.remove_file(path));
-  log.log(
-      LogLevel::warn,
-      "new_cluster_forced",
-      "this member is now the only member of a new cluster; start it without --force-new-cluster "
-      "the next time, and never start the other members with their old data",
-      {{"cluster", to_string(identity.cluster)}});
+  log.log(LogLevel::warn,
+          "new_cluster_forced",
+          "this member is now the only member of a new cluster; remove --force-new-cluster, "
+          "and never start the other members with their old data",
+          {{"cluster", to_string(identity.cluster)}});
   return {};
 }
 

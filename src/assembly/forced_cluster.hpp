@@ -6,16 +6,24 @@
 #include "raftkit/log_sink.hpp"
 #include "raftkit/log_storage.hpp"
 
+#include "assembly/admission.hpp"
 #include "assembly/identity.hpp"
 
 namespace raftkit::assembly {
 
+/// Checks that this member and those that answer are no quorum. It blocks for a second for each URL
+/// that is silent. Errors: invalid_option · those of the log.
+[[nodiscard]] Result<void> check_quorum_is_lost(LogStorage& log_store,
+                                                const Identity& identity,
+                                                const PeerAccess& peers);
+
 /// Makes the member the only one in `log_store`, and gives `identity` a new cluster ID, also on
-/// disk. Changes nothing if it is the only member already. Errors: those of
+/// disk. Errors: those of
 /// driver::plan_to_survive(), of the disk and of the log.
 [[nodiscard]] Result<void> force_new_cluster(storage::Disk& disk,
                                              LogStorage& log_store,
                                              Identity& identity,
+                                             bool has_sessions,
                                              const config::MemberOptions& options,
                                              LogSink& log);
 

@@ -3,6 +3,7 @@
 #include "assembly/data_directory.hpp"
 #include "assembly/seeding.hpp"
 #include "base/no_throw.hpp"
+#include "driver/peers/era.hpp"
 #include "driver/recovery.hpp"
 
 namespace raftkit::assembly {
@@ -16,7 +17,8 @@ std::string path_in(const NewMember& member, const char* name) {
 /// Returns whether the log holds no entry and no vote, so that its member has promised nothing.
 bool is_only_begun(const LoadedLog& loaded) {
   return loaded.last == loaded.base.index && !loaded.hard_state.voted_for &&
-         loaded.hard_state.term <= loaded.base.term;
+         (loaded.hard_state.term <= loaded.base.term ||
+          loaded.hard_state.term == driver::renewed(loaded.base.term));
 }
 
 // An earlier first start may have begun the log, and was interrupted before it wrote the identity.

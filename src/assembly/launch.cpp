@@ -36,10 +36,12 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
   Result<std::unique_ptr<Instance>> run() {
     auto done = take_steps({&Launcher::check_options,
                             &Launcher::open_member,
+                            &Launcher::review_forcing,
                             &Launcher::find_log,
                             &Launcher::find_identity,
                             &Launcher::open_stores,
                             &Launcher::initialise,
+                            &Launcher::spend_forcing,
                             &Launcher::start_node});
     if (!done) return std::move(done).error();
     instance_->backup_file_ = options_.member.backup_file;
@@ -88,6 +90,16 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
           "--backup-file has no effect, because a witness stores no data: back up a data member");
     }
     return {};
+  }
+
+  Result<void> review_forcing() {
+    bool& is_forced = options_.member.force_new_cluster;
+    is_forced = consent_to("force-new-cluster").holds(is_forced, *options_.log_sink);
+    return {};
+  }
+
+  [[nodiscard]] bool may_repair() const {
+    return options_.member.max_repairs > 0 && !options_.member.force_new_cluster;
   }
 
   [[nodiscard]] std::string path_of(const assembly::LogKind& kind) const {
@@ -141,10 +153,9 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
       return checked;
     if (auto checked = log_place_->check(disk_, *log_kind_, *identity_); !checked)
       return with_remedy(checked.error());
-    const bool may_repair = options_.member.max_repairs > 0 && !options_.member.force_new_cluster;
-    auto parts = may_repair ? assembly::create_missing_parts(
-                                  disk_, member_directory(), *identity_, *options_.log_sink)
-                            : assembly::check_member_parts(disk_, member_directory(), *identity_);
+    auto parts = may_repair() ? assembly::create_missing_parts(
+                                    disk_, member_directory(), *identity_, *options_.log_sink)
+                              : assembly::check_member_parts(disk_, member_directory(), *identity_);
     if (!parts) return parts;
     log(LogLevel::info,
         "member_restart",
@@ -210,8 +221,13 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
     snapshots_ = *std::move(snapshots);
     if (is_witness()) return {};
     auto state_machine = base::no_throw(Errc::state_machine_failed, [&] {
-      return options_.state_machine(
-          {path("state"), first_start_.has_value(), &disk_, nullptr, options_.log_sink});
+      return options_.state_machine({path("state"),
+                                     first_start_.has_value(),
+                                     &disk_,
+                                     nullptr,
+                                     options_.log_sink,
+                                     false,
+                                     may_repair()});
     });
     if (!state_machine) return with_remedy(state_machine.error());
     if (!*state_machine)
@@ -279,8 +295,19 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
     if (!options_.member.force_new_cluster &&
         !assembly::is_recovery_planned(disk_, options_.member.data_dir, *log_store_))
       return assembly::check_not_alone(*identity_, options_.member, *log_store_, {GroupId{}});
+    if (options_.member.force_new_cluster && !options_.may_split_cluster) {
+      if (auto lost = assembly::check_quorum_is_lost(*log_store_, *identity_, peers()); !lost)
+        return lost;
+    }
+    const bool has_sessions = instance_->state_machine().clock_of_sessions() != nullptr;
     return assembly::force_new_cluster(
-        disk_, *log_store_, *identity_, options_.member, *options_.log_sink);
+        disk_, *log_store_, *identity_, has_sessions, options_.member, *options_.log_sink);
+  }
+
+  /// Also at a first start, where the option does nothing, and before the cluster can grow again.
+  Result<void> spend_forcing() {
+    return options_.member.force_new_cluster ? consent_to("force-new-cluster").spend()
+                                             : Result<void>();
   }
 
   [[nodiscard]] Result<NodeOptions> node_options() const {
@@ -307,9 +334,13 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
   }
 
   Result<void> start_node() {
-    const auto tuned = node_options();
+    auto tuned = node_options();
     if (!tuned) return tuned.error();
     if (auto valid = tuned->validate(); !valid) return valid;
+    const assembly::Consent withdrawal = consent_to("withdraw-verdict");
+    tuned->withdraw_verdict = withdrawal.holds(tuned->withdraw_verdict, *options_.log_sink);
+    if (auto spent = tuned->withdraw_verdict ? withdrawal.spend() : Result<void>(); !spent)
+      return spent;
     const assembly::AdvertisedUrls advertised = advertised_urls();
     announces_move_ = !advertised.urls.empty() && advertised.are_new();
     auto tcp = transport(*tuned);

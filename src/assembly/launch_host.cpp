@@ -1,6 +1,7 @@
 #include "raftkit/launch_host.hpp"
 
 #include <algorithm>
+#include <fstream>
 
 #include "raftkit/shared_log.hpp"
 
@@ -70,6 +71,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     if (done) done = find_identity();
     if (done) done = choose_settings();
     if (done && options_.placement) done = plan_placement();
+    if (done) done = review_withdrawal();
     if (!done) return std::move(done).error();
     auto parts = open_directory();
     if (!parts) return std::move(parts).error();
@@ -197,6 +199,9 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
               assembly::setting_aside(disk_, options_.member)};
     setup_.measure = assembly::measuring(disk_, options_.member);
     assembly::add_held_level(disk_, options_.member, setup_);
+    assembly::add_accepted_range(disk_, options_.member, setup_);
+    // Containers share it, and clones of one image do not. Other systems lack the file.
+    if (given.machine.empty()) std::ifstream("/proc/sys/kernel/random/boot_id") >> setup_.kernel;
     if (auto added = assembly::add_cluster_backup(disk_, options_.member, setup_); !added)
       return added;
     if (setup_.balances_leaders) host_options_.balance_leaders = false;
@@ -220,6 +225,13 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     if (search_urls_.empty()) search_urls_ = to_join;
     if (!search_urls_.empty() && options_.tunnel == nullptr)
       setup_.find_hosts = assembly::searching(search_urls_, peers(), identity_->cluster);
+  }
+
+  Result<void> review_withdrawal() {
+    const assembly::Consent consent = consent_to("withdraw-verdict");
+    bool& withdraws = options_.member.withdraw_verdict;
+    withdraws = consent.holds(withdraws, *options_.log_sink);
+    return withdraws ? consent.spend() : Result<void>();
   }
 
   Result<HostParts> open_directory() {
@@ -256,16 +268,24 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
                            sink = options_.log_sink,
                            is_placed = options_.placement.has_value()](GroupId group,
                                                                        bool is_first_start) {
-      return make(
-          group,
-          {state_directory_of(member, group), is_first_start, disk, nullptr, sink, is_placed});
+      return make(group,
+                  {state_directory_of(member, group),
+                   is_first_start,
+                   disk,
+                   nullptr,
+                   sink,
+                   is_placed,
+                   member.max_repairs > 0});
     };
     parts.tune_group = [tune = options_.tune_group,
                         member = options_.member,
+                        withdrawals = std::make_shared<assembly::Withdrawals>(
+                            disk_, options_.member, options_.log_sink),
                         limit = options_.max_command_bytes](GroupId group, NodeOptions& node) {
       assembly::apply_group_settings(member, node);
       node.max_command_bytes = limit;
       if (tune) tune(group, node);
+      node.withdraw_verdict = withdrawals->holds(group, node.withdraw_verdict);
     };
   }
 
@@ -290,7 +310,8 @@ StateMachineHome HostInstance::home(GroupId group) const {
           disk_,
           nullptr,
           log_sink_,
-          placement_ != nullptr};
+          placement_ != nullptr,
+          member_.max_repairs > 0};
 }
 
 Result<std::unique_ptr<HostInstance>> launch_host(boost::asio::any_io_executor executor,

@@ -43,7 +43,7 @@ void PlacementOptions::add_flags(config::OptionTable& table) {
   table.add({"machine",
              "Placement",
              "Name of the machine, if it runs several hosts. They never have replicas of the same "
-             "group."},
+             "group. Without it, hosts on one kernel avoid each other where they can."},
             config::bind_plain(machine));
   table.add({"replace-after",
              "Placement",
@@ -79,15 +79,14 @@ Result<placement::Manifest> verified_manifest(storage::Disk& disk,
   const std::string& directory = options.member.initial_backup;
   auto manifest = placement::Manifest::read(disk, directory + placement::kManifestName);
   if (!manifest) return manifest;
+  placement::HostList saved{.version = {}, .range = manifest->range};
+  for (const auto& [group, hash] : manifest->hashes)
+    saved.groups.try_emplace(group);
+  for (const GroupId group : manifest->removed)
+    saved.groups[group].stage = placement::Stage::removed;
   const PlacementOptions& wanted = options.placement.value();
-  for (GroupId group = wanted.first_group; group.value - wanted.first_group.value < wanted.groups;
-       ++group.value) {
-    if (manifest->hashes.contains(group) || manifest->removed.contains(group)) continue;
-    return Error(Errc::invalid_option,
-                 "the backup has no group " + std::to_string(group.value) +
-                     ": start with its own " + std::to_string(manifest->hashes.size()) +
-                     " groups, and add others later");
-  }
+  if (auto why = saved.objection_to({wanted.first_group, wanted.groups}); !why.empty())
+    return Error(Errc::invalid_option, std::move(why));
   for (const auto& [group, hash] : manifest->hashes) {
     options.log_sink->log(LogLevel::info,
                           "backup_check",
@@ -129,7 +128,7 @@ void save_state(storage::Disk& disk,
   if (!own.takes_requests()) return done(Errc::stopped);
   group.borrow()->async_backup(
       stem + ".backup",
-      {&disk},
+      {.disk = &disk, .may_be_stale = true},
       [stem, done = std::move(done)](const Result<BackupInfo>& written) mutable {
         written ? done(stem + ".*") : done(written.error());
       });
@@ -184,8 +183,9 @@ Result<void> take_cluster_backup(storage::Disk& disk, HostLaunchOptions& options
   const std::string copy = manifest_copy_in(member);
   if (member.initial_backup.empty() || is_joining(member))
     return disk.exists(copy) ? disk.remove_file(copy) : Result<void>();
-  const auto manifest = verified_manifest(disk, options);
+  auto manifest = verified_manifest(disk, options);
   if (!manifest) return in_context("--initial-backup " + member.initial_backup, manifest.error());
+  manifest->range.reset();  // It has been checked, and would keep a host from a rollback.
   const std::string text = manifest->text();
   return storage::write_file_atomically(disk, copy, std::as_bytes(std::span(text)));
 }
@@ -224,6 +224,23 @@ void add_held_level(storage::Disk& disk,
   const auto text = storage::read_file(disk, path, 64);
   // If the file is damaged, the lowest hold is the safe one until the list has come.
   std::istringstream(text ? *text : "") >> setup.held_level.emplace(0);
+}
+
+void add_accepted_range(storage::Disk& disk,
+                        const config::MemberOptions& member,
+                        placement::Setup& setup) {
+  const std::string path = member.data_dir + "/member/group-range";
+  setup.store_range = [&disk, path](const placement::GroupRange& range) {
+    const std::string text =
+        std::to_string(range.first.value) + " " + std::to_string(range.count) + "\n";
+    return base::no_throw(Errc::io_error, [&] {
+      return storage::write_file_atomically(disk, path, std::as_bytes(std::span(text)));
+    });
+  };
+  const auto text = storage::read_file(disk, path, 64);
+  placement::GroupRange range;
+  if (text && std::istringstream(*text) >> range.first.value >> range.count)
+    setup.accepted_range = range;
 }
 
 std::string token_suffix(storage::Disk& disk, const config::MemberOptions& member) {

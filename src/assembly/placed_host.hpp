@@ -41,5 +41,9 @@ namespace raftkit::assembly {
 void add_held_level(storage::Disk& disk,
                     const config::MemberOptions& member,
                     placement::Setup& setup);
+/// Does the same for the range of groups that the cluster has accepted.
+void add_accepted_range(storage::Disk& disk,
+                        const config::MemberOptions& member,
+                        placement::Setup& setup);
 
 }  // namespace raftkit::assembly

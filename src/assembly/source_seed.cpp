@@ -4,6 +4,7 @@
 #include "raftkit/backup.hpp"
 
 #include "base/no_throw.hpp"
+#include "base/session_use.hpp"
 #include "config/digest.hpp"
 
 namespace raftkit {
@@ -15,6 +16,10 @@ constexpr std::size_t kSeedPieceBytes = std::size_t{256} << 10;
 Result<std::string> restore_and_hash(SnapshotSource& source,
                                      StateMachine& state_machine,
                                      const SnapshotMeta& meta) {
+  const MembershipPtr& saved_by = source.meta().membership;
+  if (saved_by != nullptr && base::published_sessions(*saved_by, {}) == true &&
+      state_machine.clock_of_sessions() == nullptr)
+    return base::differs_in_sessions(false);
   const auto sink = base::not_null(
       Errc::state_machine_failed, "StateMachine::restore", state_machine.restore(meta));
   if (!sink) return sink.error();

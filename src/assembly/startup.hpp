@@ -17,6 +17,7 @@
 
 #include "assembly/admission.hpp"
 #include "assembly/advertised_urls.hpp"
+#include "assembly/consent.hpp"
 #include "assembly/data_directory.hpp"
 #include "assembly/identity.hpp"
 #include "assembly/listen_probe.hpp"
@@ -138,6 +139,9 @@ class Startup {
     return {&engine, self, options_.member.data_dir, options_.control, events_, vitals_};
   }
 
+  [[nodiscard]] Consent consent_to(const char* option) const {
+    return {disk_, options_.member.data_dir, option};
+  }
   [[nodiscard]] PeerAccess peers() const { return {tls_, options_.tunnel}; }
   [[nodiscard]] std::string member_directory() const {
     return options_.member.data_dir + "/member";

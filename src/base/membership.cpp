@@ -29,6 +29,8 @@ std::string encoded(const Member& member) {
   writer.varint(7, member.is_witness ? 1 : 0);
   writer.varint(8, member.settings.max_payload_bytes);
   writer.varint(9, member.settings.promise_milliseconds);
+  if (const auto has_sessions = member.settings.has_sessions)
+    writer.varint(10, *has_sessions ? 2 : 1);
   return writer.bytes();
 }
 
@@ -72,6 +74,9 @@ Result<Member> member_from(std::string_view bytes) {
         break;
       case 9:
         member.settings.promise_milliseconds = reader.number();
+        break;
+      case 10:
+        member.settings.has_sessions = reader.number() == 2;
         break;
       default:
         break;  // from a newer version

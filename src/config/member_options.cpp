@@ -243,15 +243,17 @@ void add_unsafe_group(OptionTable& table, MemberOptions& options) {
        .group = "Unsafe",
        .help =
            "Start a new single-member cluster from this member's data. Use this to recover when a "
-           "majority of the members is permanently lost. Remove the option before the next start." +
+           "majority of the members is permanently lost. It serves once, and then needs a start "
+           "without it." +
            (page.empty() ? "" : " See " + page + ".")},
       bind(options.force_new_cluster));
   table.add(
       {.name = "withdraw-verdict",
        .group = "Unsafe",
-       .help = "Take part in the cluster although an earlier run has stopped with a verdict, for "
-               "example because this member seemed to have lost data. If the verdict was right, "
-               "acknowledged writes can be lost. Remove the option before the next start.",
+       .help =
+           "Take part in the cluster although an earlier run has stopped with a verdict, for "
+           "example because this member seemed to have lost data. If the verdict was right, "
+           "acknowledged writes can be lost. It serves once, and then needs a start without it.",
        .is_replaceable = true},
       bind(options.withdraw_verdict));
   table.add(

@@ -45,6 +45,9 @@ std::string cause_of(error_code code, const NodeStatus& status) {
   if (code == Errc::command_too_large)
     return "split the command, or raise max_command_bytes on all members";
   if (code == Errc::message_too_large) return "split the request, or raise max_request_bytes";
+  if (code == Errc::malformed)
+    return "the sessions have skipped the command, because it is no session request; a state "
+           "machine that wraps one with sessions must forward clock_of_sessions()";
   if (code == Errc::overloaded) return "make fewer concurrent calls";
   if (code == Errc::invalid_argument)
     return "a command must not be empty, a new member needs a usable peer URL (and a host ID if "

@@ -137,11 +137,11 @@ Operation::Outcome Operation::back_up_cluster(const std::string& path) {
                        "save its own replica with `raftkit-ctl backup FILE --stale --group " +
                        word_for(id) + "`");
   }
-  using enum placement::ListedBy;
-  const auto listed = placement::back_up_cluster(
-      *target_.cluster, path, file_options(), stop_, request_.may_be_stale ? this_host : quorum);
+  BackupOptions options = file_options();
+  options.may_be_stale = request_.may_be_stale;
+  const auto listed = placement::back_up_cluster(*target_.cluster, path, options, stop_);
   if (!listed) return listed.error();
-  if (*listed == quorum)
+  if (*listed == placement::ListedBy::quorum)
     return done({}, "All groups are saved in " + path + ".", {{"stale", false}});
   return done({},
               "The known groups are saved in " + path + ": " + placement::kUnconfirmedList + ".",
@@ -149,8 +149,10 @@ Operation::Outcome Operation::back_up_cluster(const std::string& path) {
 }
 
 Operation::Outcome Operation::back_up_replica(const std::string& path, bool is_current) {
+  BackupOptions options = file_options();
+  options.may_be_stale = request_.may_be_stale;
   const auto written = call<BackupInfo>(
-      [&](auto token) { node_->async_backup(path, file_options(), std::move(token.target)); });
+      [&](auto token) { node_->async_backup(path, options, std::move(token.target)); });
   if (!written && written.error() == Errc::not_supported)
     return Error(Errc::not_supported,
                  "the program's state machine takes no snapshots, so it has no backups");

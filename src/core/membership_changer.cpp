@@ -5,6 +5,7 @@
 #include <iterator>
 
 #include "base/level.hpp"
+#include "base/session_use.hpp"
 #include "core/lineage.hpp"
 #include "core/quorum.hpp"
 
@@ -173,6 +174,10 @@ MembershipPtr after_update(const MembershipPtr& before, const Entry& entry) {
   member.name = update->name;
   member.store = update->store;
   member.settings = update->settings;
+  // A newcomer publishes itself before it has seen the group's data, so the group's word counts.
+  if (const auto usual = base::published_sessions(*before, member.id);
+      usual && member.settings.has_sessions && known->store == StoreId{0})
+    member.settings.has_sessions = usual;
   member.attributes = update->attributes;  // its peer URLs change only through a membership change
   base::raise_level(*after);
   return after;

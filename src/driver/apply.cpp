@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/level.hpp"
+#include "base/session_use.hpp"
 #include "driver/driver.hpp"
 
 namespace raftkit::driver {
@@ -42,7 +43,7 @@ bool Driver::dispatch_batch(std::span<Entry> entries) {
     handover_.report_fitness(*membership());
     auto after = node_.membership_applied(entry);
     if (after == nullptr) return false;  // the core is poisoned, and nothing more is applied
-    if (!follows_level(*after)) return false;
+    if (!can_follow(*after)) return false;
     if (after != membership()) lease_.revoke();
     if (!have_same_members(*membership(), *after)) members_since_ = entry.id.index;
     dispatched_.membership = std::move(after);
@@ -65,11 +66,15 @@ bool Driver::dispatch_batch(std::span<Entry> entries) {
   return true;
 }
 
-bool Driver::follows_level(const Membership& members) {
-  const auto known = base::check_level(members, options_.newest_version);
-  if (known || is_witness()) return true;
-  fail(known.error());
-  return false;
+bool Driver::can_follow(const Membership& members) {
+  if (is_witness()) return true;
+  auto fits = base::check_level(members, options_.newest_version);
+  const auto own = options_.self.settings.has_sessions;
+  if (fits && own && !was_published_ &&
+      base::published_sessions(members, options_.self.id) == !*own)
+    fits = base::differs_in_sessions(*own);
+  if (!fits) fail(fits.error());
+  return fits.has_value();
 }
 
 bool Driver::may_delay_apply() const {

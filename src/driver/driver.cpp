@@ -53,6 +53,7 @@ Driver::Driver(const DriverOptions& options,
       history_checks_(*this, recovered.snapshot.last.index, {node_, repairs_, *this, ports}),
       publication_(*this, options_.self, {proposals_, *this, ports}),
       lacks_lineage_(recovered.lacks_lineage),
+      was_published_(recovered.was_published),
       repairs_(*this,
                recovered,
                {ports,
@@ -252,6 +253,10 @@ void Driver::receive(Envelope envelope, StoreId store) {
   if (probation_.verdict() && probation_.bars(envelope.message)) return;
   if (const auto* vote = std::get_if<VoteResponse>(&envelope.message); vote && !counts_vote(*vote))
     return;
+  // The group has run, and this witness may have acknowledged more and then lost its data. (W13)
+  if (const auto* vote = std::get_if<VoteRequest>(&envelope.message);
+      vote && is_witness() && vote->last > kBootstrap && term() == kBootstrap.term)
+    return ports_.own().observe_health({HealthReport::Kind::witness_is_new, {}, envelope.from});
   if (auto* append = std::get_if<AppendRequest>(&envelope.message)) {
     // A notice may have overtaken the entries that it commits.
     if (envelope.term == noticed_commit_.term)
@@ -411,7 +416,7 @@ void Driver::set_shortage(Shortage shortage) {
 void Driver::complete_next_write() {
   Writes::Write write = writes_.complete();
   // An acknowledgement would get a learner promoted that is about to stop.
-  if (write.restore && !follows_level(*write.restore->membership)) return;
+  if (write.restore && !can_follow(*write.restore->membership)) return;
   auto withheld = writes_.take_withheld();
   send_now(withheld);
   if (!withheld.empty()) send_due();

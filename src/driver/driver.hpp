@@ -280,8 +280,9 @@ class Driver final : public DriverState,
   void settle_transfers();
 
   // apply.cpp
-  /// Stops the node, and returns false, if its state machine is too old for `members`.
-  [[nodiscard]] bool follows_level(const Membership& members);
+  /// Stops the node, and returns false, if its state machine is too old for `members`, or differs
+  /// from them in its sessions.
+  [[nodiscard]] bool can_follow(const Membership& members);
   void dispatch(std::vector<Entry>& entries);
   /// Returns false if nothing more may be applied.
   [[nodiscard]] bool dispatch_batch(std::span<Entry> entries);
@@ -337,6 +338,7 @@ class Driver final : public DriverState,
   ReplicaMoves moves_{*this, membership_requests_, reports_, *this};
   AppliedWaits applied_waits_{options_.max_pending_reads};
   bool lacks_lineage_;
+  const bool was_published_;  // as in Recovered
 
   Comparisons comparisons_{*this, proposals_, publication_, repairs_};
   Repairs repairs_;

@@ -44,6 +44,7 @@ struct HealthReport {
     other_founders,
     rare_heartbeats,
     entry_too_large,
+    witness_is_new,  ///< It ignores the candidate `peer`, by the rule W13.
     leader_blocked
   };
   Kind kind = Kind::damaged;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/session_use.hpp"
 #include "driver/erase.hpp"
 #include "driver/requests/peer_urls.hpp"
 
@@ -242,7 +243,10 @@ void Proposals::on_applied(const ApplyBatch& batch) {
   while (!placed_.empty() && placed_.begin()->first <= batch.last.index) {
     auto placed = placed_.extract(placed_.begin());
     const Index index = placed.key();
-    if (auto result = result_of({placed.mapped().term, index})) {
+    auto result = result_of({placed.mapped().term, index});
+    if (result && result->data() == base::skipped_result().data()) {
+      answer(placed.mapped().waiter, Errc::malformed);
+    } else if (result) {
       answer(placed.mapped().waiter, {}, Proposed{index, *std::move(result)});
     } else {
       // Another leader's entry was committed in this place, so ours never can be.

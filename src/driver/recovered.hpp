@@ -46,6 +46,7 @@ struct Recovered {
   /// The member has published this Member::store, and its verdict only says that it once ran with
   /// another.
   std::optional<StoreId> acquitting_store = {};
+  bool was_published = false;  ///< so recover() has compared its use of sessions with the group's
 };
 
 }  // namespace raftkit::driver

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/session_use.hpp"
 #include "core/membership_changer.hpp"
 #include "driver/driver_state.hpp"
 #include "driver/log/snapshot_steps.hpp"
@@ -45,6 +46,7 @@ void note_publication(Recovered& recovered, NodeId member) {
     if (initial.hard_state.voted_for == base::kMistypedStore && self->store != StoreId{0})
       recovered.acquitting_store = self->store;
     recovered.origin = origin_of(*self);
+    recovered.was_published = self->store != StoreId{0};
     recovered.promise_milliseconds =
         std::max(index > initial.hard_state.commit ? recovered.promise_milliseconds : 0,
                  self->settings.promise_milliseconds);
@@ -237,6 +239,26 @@ Result<void> check_repairable(const Error& damage,
   return does_not_fit(damage.message(), *options.remedies);
 }
 
+/// A state machine may have had sessions before it began to show their clock, and earlier releases
+/// have published nothing. So the commands in the log decide whether it may have them now.
+Result<void> check_sessions(LogStorage& log,
+                            const LoadedLog& found,
+                            const Membership& members,
+                            const RecoverOptions& options) {
+  const bool has_sessions = options.has_sessions.value_or(false);
+  const auto published = base::published_sessions(members, options.role.id);
+  if (!options.has_sessions || published.value_or(false) == has_sessions) return {};
+  if (!has_sessions) return base::differs_in_sessions(false);
+  bool lacks_sessions = published.has_value();
+  const auto look = [&](const Entry& entry) -> Result<void> {
+    if (entry.type != EntryType::normal || entry.payload.empty()) return {};
+    lacks_sessions = !entry.payload.view().starts_with(base::kSessionRequestMagic);
+    return lacks_sessions ? Result<void>() : Errc::stopped;  // One request is proof enough.
+  };
+  static_cast<void>(for_each_entry(log, options.group, found.base.index + 1, found.last, look));
+  return lacks_sessions ? base::differs_in_sessions(true) : Result<void>();
+}
+
 Result<Recovered> recover_whole(LogStorage& log,
                                 const LoadedLog& found,
                                 SnapshotStore& snapshots,
@@ -291,6 +313,7 @@ Result<Recovered> recover_whole(LogStorage& log,
   note_publication(recovered, options.role.id);
   take_verdict(recovered);
   if (walked) walked = check_published_role(initial, options.role);
+  if (walked) walked = check_sessions(log, found, *after_entries(initial), options);
   if (walked && start->damage) walked = check_repairable(*start->damage, initial, options);
   if (!walked) return std::move(walked).error();
   initial.older_terms = older_terms(found.terms, first_in_memory);
@@ -472,7 +495,10 @@ Result<void> bootstrap_from_seed(LogStorage& log,
   if (state_machine.kind() == StateMachineKind::in_memory) {
     if (auto saved = save_seed(state_machine, snapshots, seed); !saved) return saved;
   }
-  return begin_after(log, group, seed);
+  PersistBatch batch = first_batch(group, seed);
+  if (state_machine.clock_of_sessions() != nullptr)
+    batch.hard_state.value().term = renewed(seed.last.term);
+  return log.write({&batch, 1});
 }
 
 Result<void> begin_to_join(LogStorage& log, GroupId group) {
@@ -493,8 +519,10 @@ Result<Recovered> recover(LogStorage& log,
   return recover_intact_part(log, found, options, whole.error());
 }
 
-Result<std::optional<PersistBatch>> plan_to_survive(
-    LogStorage& log, GroupId group, const Member& self, Fence fence, std::uint64_t known_era) {
+Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
+                                                    GroupId group,
+                                                    const Member& self,
+                                                    const Survival& how) {
   const NodeId survivor = self.id;
   const auto loaded = log.load(group);
   if (!loaded) return loaded.error();
@@ -516,13 +544,13 @@ Result<std::optional<PersistBatch>> plan_to_survive(
   const bool is_alone =
       newest->is_committed && members.all() == std::vector{survivor} && members.is_voter(survivor);
   // An older copy of a log is alone too, but the members that have joined since must be kept out.
-  if (is_alone && fence != Fence::by_era &&
+  if (is_alone && how.fence != Fence::by_era && !how.has_sessions &&
       !base::Verdict::in_vote((*loaded)->hard_state.voted_for))
     return std::optional<PersistBatch>();
 
-  const Term term = std::max((*loaded)->hard_state.term, Term{known_era << kEraShift});
-  Decree decree(
-      group, {fence == Fence::by_era ? next_era(term) : term, (*loaded)->last}, newest->members);
+  Term term = std::max((*loaded)->hard_state.term, Term{how.known_era << kEraShift});
+  if (how.fence == Fence::by_era) term = next_era(term);
+  Decree decree(group, {how.has_sessions ? renewed(term) : term, (*loaded)->last}, newest->members);
   Result<void> added;
   if (decree.members().is_joint()) added = decree.add(MembershipChange{});
   if (added && !decree.members().is_voter(survivor)) {
@@ -539,6 +567,14 @@ Result<std::optional<PersistBatch>> plan_to_survive(
   }
   if (!added) return std::move(added).error();
   return std::optional(decree.take());
+}
+
+Result<MembershipPtr> newest_membership(LogStorage& log, GroupId group) {
+  const auto loaded = log.load(group);
+  if (!loaded) return loaded.error();
+  const auto newest = newest_members(log, group, loaded->value(), {});
+  if (!newest) return newest.error();
+  return newest->members;
 }
 
 Result<bool> may_have_had_peers(LogStorage& log, GroupId group) {

@@ -23,7 +23,8 @@ struct RecoverOptions {
   bool is_forced = false;  ///< the operator accepts a loss of data
   /// A missing or damaged state, or a lost entry, is no error if the log names another data member.
   bool may_repair = false;
-  std::optional<Error> damage = {};  ///< what the state machine has reported
+  std::optional<Error> damage = {};       ///< what the state machine has reported
+  std::optional<bool> has_sessions = {};  ///< as in MemberSettings
 };
 
 /// Returns the term of the entry at `index`, which must not lie after the end of the log.
@@ -81,19 +82,27 @@ struct RecoverOptions {
 /// era.hpp.
 enum class Fence : std::uint8_t { by_cluster_id, by_era };
 
+struct Survival {
+  Fence fence = Fence::by_cluster_id;
+  std::uint64_t known_era = 0;  ///< A new era is also above this one.
+  bool has_sessions = false;
+};
+
 /// What to write to `log` so that `self` is the only member of its group: for when most members
 /// are gone for good. All that the log holds is committed then, since any of it may have been
 /// acknowledged. A member that the log removes is added again, at the peer URLs of `self` unless
 /// the log still knows its own. Nothing if the committed log leaves it the only one already,
-/// and needs neither a new era nor the end of a verdict. A new era is also above `known_era`.
+/// and needs neither a new term nor the end of a verdict.
 /// Errors: those of the log · corrupt_data · invalid_argument: it was added and has no data yet ·
 /// is_witness.
-[[nodiscard]] Result<std::optional<PersistBatch>> plan_to_survive(
-    LogStorage& log,
-    GroupId group,
-    const Member& self,
-    Fence fence = Fence::by_cluster_id,
-    std::uint64_t known_era = 0);
+[[nodiscard]] Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
+                                                                  GroupId group,
+                                                                  const Member& self,
+                                                                  const Survival& how = {});
+
+/// Returns the membership after all entries of a log that exists, committed or not. Errors: those
+/// of the log.
+[[nodiscard]] Result<MembershipPtr> newest_membership(LogStorage& log, GroupId group);
 
 /// What a log says about its own member.
 struct StoredMember {
@@ -115,7 +124,8 @@ struct StoredMember {
 /// installed is due. Stored snapshots that nobody needs any more are removed. Errors: those of the
 /// stores · not_found: the log was never written · not_supported: it was written by a newer version
 /// · corrupt_data: the parts do not fit, e.g. because one of the directories was deleted or
-/// replaced by an older copy · invalid_option: the log belongs to a member of the other role.
+/// replaced by an older copy · invalid_option: the log belongs to a member of the other role,
+/// or differs in the use of sessions.
 [[nodiscard]] Result<Recovered> recover(LogStorage& log,
                                         SnapshotStore& snapshots,
                                         const RecoverOptions& options);

@@ -96,6 +96,7 @@ HostReport Agent::make_report() {
   HostReport report{site_.self(), site_.list().version};
   report.stored = catalog.groups();
   report.replicas = site_.rules().replicas;
+  if (site_.has_right_range()) report.range = site_.rules().range;
   report.origin = site_.origin();
   report.disk = disk_.use_of(report.stored);
   report.has_backup = !site_.setup().backup.empty();

@@ -131,7 +131,8 @@ Result<void> write_groups(Placement& cluster,
                                    options.progress({earlier_bytes + own.done_bytes});
                                }};
   const ClusterStatus status = cluster.status();
-  Manifest manifest{{}, {status.removed_groups.begin(), status.removed_groups.end()}};
+  Manifest manifest{
+      {}, {status.removed_groups.begin(), status.removed_groups.end()}, cluster.list()->range};
   for (const GroupId group : status.groups) {
     const auto written = back_up_group(cluster, group, unnamed, counting, stop);
     const auto hash = written ? hash_of_file(disk, unnamed) : written.error();
@@ -155,6 +156,9 @@ Result<void> write_groups(Placement& cluster,
 
 std::string Manifest::text() const {
   std::string text = std::string(kManifestHead) + (removed.empty() ? "1\n" : "2\n");
+  if (range)
+    text = std::string(kManifestHead) + "3\nrange " + std::to_string(range->first.value) + " " +
+           std::to_string(range->count) + "\n";
   for (const GroupId group : removed)
     text += "removed " + std::to_string(group.value) + "\n";
   for (const auto& [group, hash] : hashes)
@@ -168,10 +172,11 @@ Result<Manifest> Manifest::parse(std::string text) {
   if (!text.starts_with(kManifestHead)) return damaged;
   std::istringstream words(text.substr(kManifestHead.size()));
   std::uint64_t number = 0;
-  if (words >> number && number > 2)
+  if (words >> number && number > 3)
     return Error(Errc::not_supported, "a newer release of raftkit has written the backup");
   Manifest manifest;
   for (std::string word, hash; words >> word >> number;) {
+    if (word == "range") words >> manifest.range.emplace(GroupRange{GroupId{number}}).count;
     if (word == "removed") manifest.removed.insert(GroupId{number});
     if (word == "group" && words >> hash &&
         hash.find_first_not_of(kHashDigits) == std::string::npos)
@@ -208,16 +213,17 @@ Result<void> Manifest::verify(storage::Disk& disk,
 Result<ListedBy> back_up_cluster(Placement& cluster,
                                  const std::string& directory,
                                  const BackupOptions& options,
-                                 const std::stop_token& stop,
-                                 ListedBy least) {
+                                 const std::stop_token& stop) {
   storage::Disk& disk = options.disk == nullptr ? storage::posix_disk() : *options.disk;
-  // An older list could lack a group. But without a quorum, an operator wants a backup most.
+  // An older list could lack a group.
   const detail::Awaited<void> listed;
   cluster.change({}, {listed, cluster.executor()});
   const bool is_confirmed = listed.wait(stop, 10 * cluster.election_timeout()).has_value();
   if (stop.stop_requested()) return Errc::stopped;
-  if (!is_confirmed && least == ListedBy::quorum)
-    return Error(Errc::no_leader, "the list of hosts has no quorum: add --stale to go on without");
+  if (!is_confirmed && !options.may_be_stale)
+    return Error(Errc::no_leader,
+                 "the list of hosts has no quorum, so the backup could lack a group: add --stale, "
+                 "or set BackupOptions::may_be_stale, to go on without");
   auto done = disk.create_directories(directory);
   const auto lock = done ? disk.lock(directory + "/lock") : done.error();
   if (!lock) return lock.error();

@@ -9,6 +9,8 @@
 
 #include "raftkit/backup.hpp"
 
+#include "placement/host_list.hpp"
+
 namespace raftkit::placement {
 
 class Placement;
@@ -30,6 +32,7 @@ struct Manifest {
 
   std::map<GroupId, std::string> hashes;  ///< of the files
   std::set<GroupId> removed = {};
+  std::optional<GroupRange> range = {};
 };
 
 /// Who has said which groups a backup needs.
@@ -42,7 +45,6 @@ inline constexpr const char* kUnconfirmedList =
 [[nodiscard]] Result<ListedBy> back_up_cluster(Placement& cluster,
                                                const std::string& directory,
                                                const BackupOptions& options,
-                                               const std::stop_token& stop = {},
-                                               ListedBy least = ListedBy::this_host);
+                                               const std::stop_token& stop = {});
 
 }  // namespace raftkit::placement

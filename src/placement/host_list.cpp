@@ -16,7 +16,13 @@ void change_hosts(HostList& list, const ListChange& change) {
     // A host that has lost its disk must not take the place of the one that it was.
     if (own.member.store != StoreId{0} && own.member.store != given.member.store) continue;
     if (std::erase(list.departed, given.member.id) > 0) own.is_retired = true;
-    own = {given.member, given.zone, given.machine, own.is_retired, own.is_dead, given.is_founder};
+    own = {given.member,
+           given.zone,
+           given.machine,
+           own.is_retired,
+           own.is_dead,
+           given.is_founder,
+           given.kernel};
     std::erase_if(list.former_founders, [&](const auto& each) {
       return each.first == given.member.id || each.second.peer_urls == given.member.peer_urls;
     });
@@ -61,9 +67,38 @@ void HostList::apply(const ListChange& change) {
   change_groups(*this, change);
   origin = change.origin.value_or(origin);
   barred_level = change.barred_level.value_or(barred_level);
+  if (change.range) range = change.range;
   is_paused = change.paused.value_or(is_paused);
   is_begun = change.begun.value_or(is_begun);
   most_replicas = std::max(most_replicas, change.most_replicas.value_or(0));
+}
+
+std::string HostList::objection_to(const GroupRange& given,
+                                   std::optional<GroupRange> earlier) const {
+  if (range) earlier = range;
+  const auto objection = [&](GroupId group, const char* fact, const char* remedy) {
+    return "the options have groups = " + std::to_string(given.count) +
+           " and first_group = " + std::to_string(given.first.value) + ", but group " +
+           std::to_string(group.value) + fact +
+           ", so the program would look for keys in the wrong groups. Start it with " +
+           (earlier ? "groups = " + std::to_string(earlier->count) +
+                          " and first_group = " + std::to_string(earlier->first.value)
+                    : "its earlier values") +
+           remedy;
+  };
+  for (GroupId group = given.first; given.contains(group); ++group.value) {
+    if (!knows(group))
+      return objection(group,
+                       " does not exist",
+                       ", and add groups with add_groups() or `raftkit-ctl add-group` before you "
+                       "raise the number");
+  }
+  for (const auto& [group, listed] : groups) {
+    if (given.count > 0 && earlier && earlier->contains(group) && !given.contains(group) &&
+        listed.stage != Stage::removed)
+      return objection(group, " is left out", ", and remove groups before you lower the number");
+  }
+  return {};
 }
 
 bool HostList::knows(GroupId group) const {

@@ -21,10 +21,16 @@ struct ListedHost {
   bool is_retired = false;
   bool is_dead = false;
   bool is_founder = false;  ///< On an empty directory, its command line would found a cluster.
+  std::string kernel = {};  ///< as in Setup
 
   static auto fields(auto& self) {
-    return std::tie(
-        self.member, self.zone, self.machine, self.is_retired, self.is_dead, self.is_founder);
+    return std::tie(self.member,
+                    self.zone,
+                    self.machine,
+                    self.is_retired,
+                    self.is_dead,
+                    self.is_founder,
+                    self.kernel);
   }
 };
 
@@ -60,6 +66,17 @@ struct ListedGroup {
   friend bool operator==(const ListedGroup&, const ListedGroup&) = default;
 };
 
+/// The groups that a host's options name. Programs spread their keys over them.
+struct GroupRange {
+  GroupId first;
+  std::uint64_t count = 0;
+
+  [[nodiscard]] bool contains(GroupId group) const { return group.value - first.value < count; }
+
+  static auto fields(auto& self) { return std::tie(self.first, self.count); }
+  friend bool operator==(const GroupRange&, const GroupRange&) = default;
+};
+
 /// A command for the list. Applying it twice does no harm.
 struct ListChange {
   std::vector<ListedHost> described = {};  ///< without an effect on is_retired and is_dead
@@ -74,6 +91,7 @@ struct ListChange {
   std::optional<std::uint64_t> origin = {};
   std::vector<GroupId> removed = {};  ///< without any effect unless the list has all of them
   std::optional<std::uint64_t> barred_level = {};
+  std::optional<GroupRange> range = {};
 
   static auto fields(auto& self) {
     return std::tie(self.described,
@@ -87,7 +105,8 @@ struct ListChange {
                     self.most_replicas,
                     self.origin,
                     self.removed,
-                    self.barred_level);
+                    self.barred_level,
+                    self.range);
   }
 };
 
@@ -104,8 +123,13 @@ struct HostList {
   std::map<NodeId, Member> former_founders = {};
   std::uint64_t origin = 0;  ///< the cluster's random ID; 0 until all hosts run 0.7.0 or later
   std::uint64_t barred_level = 0;  ///< the first level above the one that is held; 0 without a hold
+  std::optional<GroupRange> range = {};  ///< the last one that all hosts have had
 
   void apply(const ListChange& change);
+  /// Returns why a program with this range would look for keys in the wrong groups, or an empty
+  /// text. `earlier` stands in while the list has no range.
+  [[nodiscard]] std::string objection_to(const GroupRange& given,
+                                         std::optional<GroupRange> earlier = {}) const;
   /// Returns whether it is or was one of the application's groups.
   [[nodiscard]] bool knows(GroupId group) const;
   [[nodiscard]] bool is_removed(GroupId group) const;
@@ -123,7 +147,8 @@ struct HostList {
                     self.departed,
                     self.former_founders,
                     self.origin,
-                    self.barred_level);
+                    self.barred_level,
+                    self.range);
   }
 };
 using HostListPtr = std::shared_ptr<const HostList>;

@@ -49,7 +49,6 @@ class LocalCalls::Held final : public detail::Call {
 
   GroupId id;
   std::weak_ptr<runtime::Group> group;
-  std::uint64_t era = 0;
   Demand demand = Demand::any;
   std::uint64_t since = 0;
   Done done;
@@ -74,7 +73,7 @@ void LocalCalls::serve() {
       const auto group = site_.running(call->group);
       if (group != nullptr && call->history.supersedes(history_of(group->replica().driver())))
         return replying(std::move(reply))({Errc::no_leader});
-      const Address to{call->group, call->demand, call->session_era};
+      const Address to{call->group, call->demand};
       if (topic == runtime::Topic::query)
         return query(to, call->payload, replying(std::move(reply)));
       const auto inner = decode_session_request(call->payload);
@@ -186,10 +185,6 @@ void LocalCalls::propose(const Address& to,
                  sessions::encode_answer({SessionStatus::opened, Index{kNoSession.value}, {}}),
                  {},
                  leader_of(id)});
-  // A session's ID is an index, which a recovered or restored group may give to another session.
-  const std::uint64_t era = history_of(group->replica().driver()).era;
-  if (to.session_era.value_or(era) != era)
-    return done({{}, sessions::encode_answer({SessionStatus::expired, {}, {}}), {}, leader_of(id)});
   // The log keeps a copy, because the router counts the caller's bytes until they are released.
   auto command = is_plain ? Bytes::copy_of(numbered->command.view())
                           : encode_session_request(request, clock->now());
@@ -197,7 +192,6 @@ void LocalCalls::propose(const Address& to,
   auto call = hold(*group, to.demand, std::move(done));
   call->caller = terms.call;
   call->is_plain = is_plain;
-  call->era = era;
   // A session can repeat a command whose receipt was dropped, also if no other replica is better.
   const int timeouts = to.demand == Demand::prompt ? 1 : 2;
   driver::ProposalTerms given{{},
@@ -232,12 +226,7 @@ driver::ProposeHandler LocalCalls::answering(std::shared_ptr<Held> call) {
       if (call->is_plain)
         applied.result =
             sessions::encode_answer({SessionStatus::applied, applied.index, applied.result});
-      call->done({errc_of(failed),
-                  std::move(applied.result),
-                  applied.index,
-                  leader_of(call->id),
-                  false,
-                  call->era});
+      call->done({errc_of(failed), std::move(applied.result), applied.index, leader_of(call->id)});
     });
   };
 }

@@ -22,7 +22,6 @@ class LocalCalls {
   struct Address {
     GroupId group;
     Demand demand = Demand::any;
-    std::optional<std::uint64_t> session_era = {};  ///< as in GroupCall
   };
 
   explicit LocalCalls(Site& site) : site_(site) {}

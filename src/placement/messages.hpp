@@ -80,6 +80,7 @@ struct HostReport {
   std::size_t replicas = 0;                ///< its PlacementOptions::replicas; 0 from raftkit 0.6.0
   std::uint64_t origin = 0;                ///< that it has taken from a list
   std::optional<DiskUse> disk = {};
+  std::optional<GroupRange> range = {};
 
   static auto fields(auto& self) {
     return std::tie(self.self,
@@ -93,7 +94,8 @@ struct HostReport {
                     self.unlisted,
                     self.replicas,
                     self.origin,
-                    self.disk);
+                    self.disk,
+                    self.range);
   }
 };
 
@@ -135,16 +137,11 @@ struct GroupCall {
   Bytes payload;
   History history = {};  ///< in the caller's list, which may be newer than the receiver's
   Demand demand = Demand::any;
-  std::uint64_t patience_milliseconds = 0;        ///< for which the caller would repeat a proposal
-  std::optional<std::uint64_t> session_era = {};  ///< in which the command's session was opened
+  std::uint64_t patience_milliseconds = 0;  ///< for which the caller would repeat a proposal
 
-  static auto fields(auto& self) {
-    return std::tie(self.group,
-                    self.payload,
-                    self.history,
-                    self.demand,
-                    self.patience_milliseconds,
-                    self.session_era);
+  static auto fields(auto& self) {  // Release 0.7.0 reads a sixth field.
+    return std::tie(
+        self.group, self.payload, self.history, self.demand, self.patience_milliseconds);
   }
 };
 
@@ -154,10 +151,9 @@ struct Outcome {
   Index index = {};
   NodeId leader = {};     ///< the host that should be asked next time
   bool is_final = false;  ///< The error is the application's, so every replica would give it.
-  std::optional<std::uint64_t> era = {};  ///< of the replica that has taken a proposal
 
-  static auto fields(auto& self) {
-    return std::tie(self.error, self.result, self.index, self.leader, self.is_final, self.era);
+  static auto fields(auto& self) {  // Release 0.7.0 reads a sixth field.
+    return std::tie(self.error, self.result, self.index, self.leader, self.is_final);
   }
 };
 

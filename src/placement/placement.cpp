@@ -103,6 +103,7 @@ void Placement::start() {
   });
   site_.start();
   disk_.tick();
+  sweeper_.tick();
   if (site_.is_stored(kHostListGroup)) start_list();
 }
 
@@ -223,19 +224,14 @@ void Placement::seek_list() {
 }
 
 void Placement::enlist() {
-  const HostList& list = site_.list();
-  ListChange news;
-  const auto own = list.hosts.find(site_.id());
-  if (own == list.hosts.end() || own->second.member.peer_urls != site_.self().member.peer_urls)
-    news.described = {site_.self()};
-  for (const auto& [id, group] : site_.rules().first_groups) {
-    if (!list.groups.contains(id)) news.added.try_emplace(id);
-  }
-  if (news.described.empty() && news.added.empty()) return;
+  const auto own = site_.list().hosts.find(site_.id());
+  if (own != site_.list().hosts.end() &&
+      own->second.member.peer_urls == site_.self().member.peer_urls)
+    return;
   is_enlisting_ = true;
-  change(news, site_.back_in_strand<Result<void>>([this](const Result<void>&) {
-    is_enlisting_ = false;
-  }));
+  change(
+      {.described = {site_.self()}},
+      site_.back_in_strand<Result<void>>([this](const Result<void>&) { is_enlisting_ = false; }));
 }
 
 // --- calls
@@ -349,12 +345,16 @@ Result<std::vector<Member>> Placement::hosts_of(GroupId group, NodeId leader) {
 // --- the status
 
 void Placement::publish(const Overview& overview) {
-  const std::string_view refusal = refusal_for(site_.standing());
-  if (std::exchange(logged_standing_, site_.standing()) != site_.standing() && !refusal.empty())
-    site_.log().log(LogLevel::error, "host_replaced", refusal);
+  const std::string why(refusal());
+  if (std::exchange(logged_refusal_, why) != why && !why.empty()) {
+    site_.is_impostor() ? site_.log().log(LogLevel::error, "host_replaced", why)
+                        : site_.log().log(LogLevel::error, "groups_differ", why);
+  }
   const std::lock_guard lock(mutex_);
   shown_list_ = site_.shared_list();
-  shown_ = refusal.empty() ? overview : Overview{.waiting = {std::string(refusal)}};
+  shown_ = overview;
+  if (site_.is_impostor()) shown_ = {};
+  if (!why.empty()) shown_.waiting = {why};
 }
 
 HostListPtr Placement::list() const {
@@ -368,7 +368,7 @@ bool Placement::has_joined() const {
 }
 
 std::string_view Placement::refusal() const {
-  return refusal_for(site_.standing());
+  return site_.is_impostor() ? refusal_for(site_.standing()) : site_.objection();
 }
 
 std::uint64_t Placement::kept_bytes() const {

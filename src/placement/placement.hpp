@@ -98,7 +98,7 @@ class Placement final : public runtime::HostLayer {
   std::size_t searches_ = 0;
   bool is_enlisting_ = false;
   std::uint64_t founded_at_ = 0;  // the tick of the last attempt to found the list
-  Site::Standing logged_standing_ = Site::Standing::member;
+  std::string logged_refusal_;
 
   mutable std::mutex mutex_;  // guards what follows: written by the strand, read by any thread
   HostListPtr shown_list_ = site_.shared_list();

@@ -38,7 +38,7 @@ Plan make_plan(const HostList& list, const Survey& survey, const Rules& rules) {
 Plan Planner::run() && {
   if (list_.origin == 0) review_origin();
   review_hosts();
-  if (!list_.is_begun) begin();
+  list_.is_begun ? review_range() : begin();
   if (rules_.replicas > list_.most_replicas) plan_.change.most_replicas = rules_.replicas;
   for (const auto& [id, seen] : survey_.groups)
     review_group(id, seen);
@@ -61,8 +61,9 @@ Plan Planner::run() && {
     for (const NodeId host : active_)
       relieve(host);
     const std::size_t zones = spread_.count_zones(targets_);
+    const std::size_t kernels = spread_.count_kernels(targets_);
     for (Group& group : groups_)
-      separate(group, zones);
+      separate(group, zones, kernels);
     for (Hosts takers = targets_; is_calm_ && may_begin_move() && even_out_one(takers);) {
     }
     if (rules_.balances_leaders) even_out_leaders();
@@ -162,7 +163,8 @@ void Planner::review_report(NodeId id, const ListedHost& listed, const HostRepor
   }
   if (listed.is_dead) plan_.change.dead[id] = false;
   if (given.member != listed.member || given.zone != listed.zone ||
-      given.machine != listed.machine || given.is_founder != listed.is_founder) {
+      given.machine != listed.machine || given.is_founder != listed.is_founder ||
+      given.kernel != listed.kernel) {
     are_hosts_known_ = false;
     return plan_.change.described.push_back(given);
   }
@@ -207,10 +209,22 @@ void Planner::begin() {
   });
   if (!are_hosts_known_ && !has_history) return;
   plan_.change.begun = true;
+  plan_.change.range = rules_.range;
   plan_.change.added = rules_.first_groups;
   for (auto& [id, group] : plan_.change.added) {
     if (group.stage != Stage::removed) group.stage = has_history ? Stage::sought : Stage::wanted;
   }
+}
+
+/// Until a deployment has reached all hosts, those with the earlier range may still restart.
+void Planner::review_range() {
+  const auto agrees = [this](NodeId host) {
+    const auto& report = survey_.hosts.at(host).report;
+    return report && report->range && (report->range == rules_.range || report->range->count == 0);
+  };
+  if (list_.range != rules_.range && std::ranges::all_of(active_, agrees) &&
+      list_.objection_to(rules_.range).empty())
+    plan_.change.range = rules_.range;
 }
 
 void Planner::review_group(GroupId id, const Survey::Group& seen) {

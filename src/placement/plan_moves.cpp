@@ -16,7 +16,10 @@ std::size_t Planner::wanted(GroupId group) const {
   if (group != kHostListGroup) return rules_.replicas;
   // Machines count instead of hosts. With one host for each core, several of five voters would
   // otherwise share a machine, and fail together.
-  const std::size_t machines = spread_.count_machines(active_);
+  std::size_t machines = spread_.count_machines(active_);
+  // With fewer than three kernels, no choice of voters survives the loss of any one.
+  if (const std::size_t kernels = spread_.count_kernels(active_); kernels >= 3)
+    machines = std::min(machines, kernels);
   // In the zones a, a, a, b and c, three voters survive the loss of any zone, and five do not.
   const bool has_room_for_five =
       spread_.count_zones(active_) < 3 || spread_.count_places(active_, 2) >= 5;
@@ -233,9 +236,9 @@ void Planner::shed(Group& group) {
   order(group, Kind::remove, from);
 }
 
-void Planner::separate(Group& group, std::size_t zones) {
+void Planner::separate(Group& group, std::size_t zones, std::size_t kernels) {
   if (!is_calm_ || group.is_busy || !group.is_whole || !may_begin_move() ||
-      !spread_.could_improve(group.voters, zones))
+      !spread_.could_improve(group.voters, zones, kernels))
     return;
   const auto crowding_of = [&](NodeId host, NodeId leaving) {
     return spread_.crowding(host, without(group.voters, leaving));

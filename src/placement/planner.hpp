@@ -30,6 +30,7 @@ class Planner {
 
   // plan.cpp: the hosts, and the founding of groups
   void review_origin();
+  void review_range();
   void review_hosts();
   void review_host(NodeId id, const ListedHost& listed);
   void review_absence(NodeId id, const ListedHost& listed);
@@ -57,7 +58,7 @@ class Planner {
   void relieve(NodeId host);
   [[nodiscard]] NodeId most_crowded(const Group& group);
   void shed(Group& group);
-  void separate(Group& group, std::size_t zones);
+  void separate(Group& group, std::size_t zones, std::size_t kernels);
   [[nodiscard]] NodeId fullest_giver(const Group& group, NodeId to);
   [[nodiscard]] bool even_out_one(Hosts& takers);
   void even_out_leaders();

@@ -15,10 +15,8 @@ using runtime::SessionRoute;
 /// An attempt may outlast the host, so it holds the router only through the host.
 class Router::Route final : public SessionRoute {
  public:
-  Route(Router& router, GroupId group, Owner owner)
-      : router_(std::shared_ptr<Router>(router.site_.keep_alive(), &router)),
-        group_(group),
-        owner_(owner) {}
+  Route(Router& router, GroupId group)
+      : router_(std::shared_ptr<Router>(router.site_.keep_alive(), &router)), group_(group) {}
 
   void propose(const boost::asio::any_io_executor& strand,
                const SessionRequest& request,
@@ -28,7 +26,7 @@ class Router::Route final : public SessionRoute {
     if (router == nullptr || router->is_closed_)
       return Done(std::move(on_outcome), strand)(Errc::stopped, {});
     const bool was_sending = std::exchange(router->is_sending_, true);
-    router->send(group_, owner_, request, terms, std::move(on_outcome));
+    router->send(group_, request, terms, std::move(on_outcome));
     router->is_sending_ = was_sending;
   }
   [[nodiscard]] std::chrono::steady_clock::time_point now() const override {
@@ -48,7 +46,6 @@ class Router::Route final : public SessionRoute {
  private:
   std::weak_ptr<Router> router_;
   GroupId group_;
-  Owner owner_;
 };
 
 /// The memory of the calls, which is shared out as that of the host's replicas is. So a group
@@ -102,6 +99,7 @@ std::uint64_t Router::avoidance_ticks() const {
 /// answer, they are slow alike, and the call must stay with one. The list may also be out of date,
 /// or have no quorum, so after some failures any host gets its turn.
 Router::Choice Router::pick(GroupId group) {
+  if (group != kHostListGroup && !site_.has_right_range()) return {};
   Way& way = ways_[group];
   std::erase_if(way.avoided, [&](const auto& each) { return each.second.ends_at <= site_.now(); });
   const auto is_promising = [&](NodeId host) {
@@ -195,19 +193,20 @@ void Router::ask_for_leader(GroupId group,
 
 // --- calls
 
-bool Router::is_unknown(GroupId group) const {
+Errc Router::refusal_of(GroupId group) const {
   const HostList& list = site_.list();
-  if (list.is_removed(group)) return true;
-  return list.is_begun && !list.groups.contains(group) &&
-         !site_.rules().first_groups.contains(group) && group != kHostListGroup &&
-         !site_.is_stored(group);
+  if (group == kHostListGroup) return {};
+  if (!site_.objection().empty()) return Errc::invalid_option;
+  const bool is_unknown = list.is_begun && !list.groups.contains(group) &&
+                          !site_.rules().first_groups.contains(group) && !site_.is_stored(group);
+  return is_unknown || list.is_removed(group) ? Errc::not_found : Errc{};
 }
 
 Result<Bytes> Router::admit(GroupId group, const Bytes& bytes) {
   constexpr std::size_t bytes_per_call = 1'024;
   if (site_.is_stopping()) return Errc::stopped;
   if (site_.is_impostor()) return Errc::store_mismatch;
-  if (is_unknown(group)) return Errc::not_found;
+  if (const Errc refusal = refusal_of(group); refusal != Errc{}) return refusal;
   if (!budget_->take(group, bytes.size() + bytes_per_call)) return Errc::overloaded;
   const std::shared_ptr<const void> owner(this, [budget = budget_, group, bytes](const void*) {
     budget->give_back(group, bytes.size() + bytes_per_call);
@@ -229,7 +228,7 @@ void Router::propose(GroupId group,
   auto& session = ways_[group].session;
   if (session == nullptr) {
     runtime::SessionLink link{
-        site_.executor(), site_.strand(), std::make_shared<Route>(*this, group, Owner::router)};
+        site_.executor(), site_.strand(), std::make_shared<Route>(*this, group)};
     session = std::make_shared<runtime::SessionCommands>(
         std::make_shared<runtime::SessionLink>(link), options, SessionId{0}, room_);
   }
@@ -244,7 +243,7 @@ void Router::forward(GroupId group,
   auto admitted = encoded ? admit(group, *encoded) : encoded;
   if (!admitted) return done(admitted.error().code(), {});
   const auto link = std::make_shared<runtime::SessionLink>(runtime::SessionLink{
-      site_.executor(), site_.strand(), std::make_shared<Route>(*this, group, Owner::client)});
+      site_.executor(), site_.strand(), std::make_shared<Route>(*this, group)});
   runtime::SessionAttempts attempts{
       std::move(request), link->route->now() + retry_for, std::nullopt, done.call()};
   auto answered = [counted = *std::move(admitted), done = std::move(done)](
@@ -255,20 +254,6 @@ void Router::forward(GroupId group,
   runtime::attempt(link, std::move(attempts), std::move(answered));
 }
 
-void Router::note_session(GroupId group, const Outcome& opened) {
-  constexpr std::size_t most_sessions = 16;
-  auto& eras = ways_[group].eras;
-  if (opened.error != Errc{} || !opened.era) return;
-  if (eras.size() == most_sessions) eras.clear();
-  eras[SessionId{opened.index.value}] = *opened.era;
-}
-
-std::optional<std::uint64_t> Router::era_of(GroupId group, const SessionCommand* command) {
-  const auto& eras = ways_[group].eras;
-  const auto found = command == nullptr ? eras.end() : eras.find(command->session);
-  return found == eras.end() ? std::nullopt : std::optional(found->second);
-}
-
 /// A session may send again at once, so it must not hear of an outcome inside send(), or while the
 /// calls of a replica or a host are being failed.
 void Router::report(SessionRoute::OnOutcome done, error_code failed, ProposeResult result) {
@@ -277,14 +262,14 @@ void Router::report(SessionRoute::OnOutcome done, error_code failed, ProposeResu
 }
 
 void Router::send(GroupId group,
-                  Owner owner,
                   const SessionRequest& request,
                   const SessionRoute::Terms& terms,
                   SessionRoute::OnOutcome done) {
   // The stop waits only for what is under way, so a new command would end as commit_unknown.
   if (site_.is_stopping() && !terms.is_repetition) return report(std::move(done), Errc::stopped);
   // A host that has just started admits a call before it knows the groups.
-  if (site_.is_informed() && is_unknown(group)) return report(std::move(done), Errc::not_found);
+  if (const Errc refusal = refusal_of(group); refusal != Errc{} && site_.is_informed())
+    return report(std::move(done), refusal);
   const auto [host, demand] = pick(group);
   if (host == NodeId{0}) return report(std::move(done), Errc::no_leader);
   const auto* numbered = std::get_if<SessionCommand>(&request);
@@ -292,13 +277,10 @@ void Router::send(GroupId group,
   const bool may_repeat = group == kHostListGroup ||
                           (numbered == nullptr ? !std::holds_alternative<PlainCommand>(request)
                                                : numbered->session != kNoSession);
-  const bool opens = owner == Owner::router && std::holds_alternative<OpenSession>(request);
-  const auto era = owner == Owner::router ? era_of(group, numbered) : std::nullopt;
   auto answered =
-      [this, group, host = host, sent_at = site_.now(), may_repeat, opens, done = std::move(done)](
+      [this, group, host = host, sent_at = site_.now(), may_repeat, done = std::move(done)](
           const Outcome& outcome) mutable {
         learn(group, host, sent_at, outcome);
-        if (opens) note_session(group, outcome);
         if (outcome.error == Errc{})
           return report(std::move(done), {}, {outcome.index, outcome.result});
         if (outcome.error == Errc::commit_unknown && !may_repeat) {
@@ -309,12 +291,12 @@ void Router::send(GroupId group,
                outcome.error == Errc::stopped ? Errc::proposal_dropped : outcome.error);
       };
   if (host == site_.id())
-    return local_.propose({group, demand, era}, request, terms, std::move(answered));
+    return local_.propose({group, demand}, request, terms, std::move(answered));
   auto encoded = encode_session_request(request, 0);
   if (!encoded) return answered({driver::code_of(encoded.error())});
   if (terms.call != nullptr && !terms.call->begin()) return answered({Errc::proposal_dropped});
   const auto patience = static_cast<std::uint64_t>(terms.patience.count());
-  ask(host, {group, *std::move(encoded), {}, demand, patience, era}, {}, std::move(answered));
+  ask(host, {group, *std::move(encoded), {}, demand, patience}, {}, std::move(answered));
 }
 
 void Router::query(GroupId group, const Bytes& query, const QueryLimits& limits, Answer done) {
@@ -329,7 +311,8 @@ void Router::query(GroupId group, const Bytes& query, const QueryLimits& limits,
 void Router::attempt_query(GroupCall call, Deadlines deadlines, Answer done) {
   if (is_closed_ || site_.is_stopping() || (done.call() != nullptr && done.call()->has_ended()))
     return done(Errc::stopped);
-  if (site_.is_informed() && is_unknown(call.group)) return done(Errc::not_found);
+  if (const Errc refusal = refusal_of(call.group); refusal != Errc{} && site_.is_informed())
+    return done(refusal);
   const auto [host, demand] = pick(call.group);
   call.demand = demand;
   auto answered =

@@ -67,18 +67,13 @@ class Router {
     std::uint64_t answered_at = 0;    // when a host has last answered promptly
     std::uint64_t forgives_from = 0;  // when pick() may next forget old failures
     std::shared_ptr<runtime::SessionCommands> session;
-    std::map<SessionId, std::uint64_t> eras;  // in which its latest sessions were opened
   };
 
   /// Returns `bytes`, which count against the router's memory for as long as they exist.
   [[nodiscard]] Result<Bytes> admit(GroupId group, const Bytes& bytes);
-  [[nodiscard]] bool is_unknown(GroupId group) const;
-  void note_session(GroupId group, const Outcome& opened);
-  [[nodiscard]] std::optional<std::uint64_t> era_of(GroupId group, const SessionCommand* command);
-  /// Only the router's own sessions end with their group's history.
-  enum class Owner : std::uint8_t { router, client };
+  /// Returns why no repetition of a call to the group can succeed, or 0.
+  [[nodiscard]] Errc refusal_of(GroupId group) const;
   void send(GroupId group,
-            Owner owner,
             const SessionRequest& request,
             const runtime::SessionRoute::Terms& terms,
             runtime::SessionRoute::OnOutcome done);

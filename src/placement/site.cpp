@@ -21,7 +21,8 @@ Site::Site(runtime::GroupManager& host, Setup given)
             setup_.options.machine,
             false,
             false,
-            std::ranges::count(setup_.founding_hosts, host.options().self.id, &Member::id) > 0},
+            std::ranges::count(setup_.founding_hosts, host.options().self.id, &Member::id) > 0,
+            setup_.kernel},
       rules_(make_rules()) {}
 
 Rules Site::make_rules() const {
@@ -31,7 +32,8 @@ Rules Site::make_rules() const {
              options.max_moves,
              std::max(ticks_in(options.replace_after), 3 * timeout_ticks()),
              5 * timeout_ticks(),
-             setup_.balances_leaders};
+             setup_.balances_leaders,
+             {options.first_group, options.groups}};
   for (std::uint64_t each = 0; each < options.groups; ++each)
     made.first_groups.try_emplace(GroupId{options.first_group.value + each});
   for (const auto& [group, seed] : setup_.backup)
@@ -52,6 +54,7 @@ void Site::tick() {
   if (!is_informed_) ask_for_news();
   if (now_ % timeout_ticks() == 0 && origin() != catalog().origin()) store_origin(origin());
   if (now_ % timeout_ticks() == 0) follow_held_level();
+  if (now_ % timeout_ticks() == 0) store_range();
   // A lone founder has started without its volume while the others were down. Several hosts could
   // as well be a new cluster that meets a leftover of an earlier one, so they only raise the alert.
   is_contested_ = self_.is_founder && list_->hosts.size() == 1 && links().foreign_caller();
@@ -101,8 +104,28 @@ void Site::adopt(const Result<Bytes>& encoded) {
   if (origin() == 0 && list->origin != 0 && (has_directory || !has_unclaimed_data()))
     store_origin(list->origin);
   list_ = std::make_shared<const HostList>(*std::move(list));
+  objection_ = list_->is_begun ? list_->objection_to(rules_.range, stored_range_) : "";
   connect();
   follow_held_level();
+  store_range();
+}
+
+/// A list that objects may be out of date. A host without a record is new or was just upgraded, and
+/// must not wait for a list that no host has.
+bool Site::has_right_range() const {
+  if (list_->is_begun && objection_.empty()) return true;
+  if (!objection().empty()) return false;
+  return stored_range_ ? *stored_range_ == rules_.range : is_informed_ && !list_->is_begun;
+}
+
+/// A write that fails is repeated at a later tick.
+void Site::store_range() {
+  if (!list_->is_begun || !objection_.empty() || !setup_.store_range ||
+      stored_range_ == rules_.range)
+    return;
+  with_files([this, before = std::exchange(stored_range_, rules_.range)] {
+    if (!setup_.store_range(rules_.range)) in_strand([this, before] { stored_range_ = before; });
+  });
 }
 
 /// While its replica replays the log, this host may see a list from before the hold, so only a

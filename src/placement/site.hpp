@@ -41,6 +41,11 @@ struct Setup {
   std::optional<std::uint32_t> held_level = {};
   std::function<Result<void>(std::optional<std::uint32_t>)> store_held_level = {};  ///< may block
   FindHosts find_hosts = {};
+  /// The range that a list has last accepted. With it, the host serves before it has a list.
+  std::optional<GroupRange> accepted_range = {};
+  std::function<Result<void>(GroupRange)> store_range = {};  ///< may block
+  /// Hosts with the same text here run on one machine. It may be empty.
+  std::string kernel = {};
 };
 
 [[nodiscard]] History history_of(const driver::Driver& replica);
@@ -96,6 +101,12 @@ class Site {
   [[nodiscard]] bool is_impostor() const { return standing() != Standing::member; }
   /// The cluster has this host with the directory `listed`, or with none if that is 0.
   void judge(StoreId listed);
+  /// Returns whether the application may call, because the options name the cluster's groups.
+  [[nodiscard]] bool has_right_range() const;
+  /// Returns why they do not, once that is certain. Otherwise the text is empty.
+  [[nodiscard]] std::string_view objection() const {
+    return is_list_current_ ? objection_ : std::string_view();
+  }
   /// Returns the random ID of the cluster from which this host has first had a list, or 0.
   [[nodiscard]] std::uint64_t origin() const { return links().origin(); }
 
@@ -171,6 +182,7 @@ class Site {
   void ask_for_news();
   void store_origin(std::uint64_t origin);
   void follow_held_level();
+  void store_range();
   /// Returns whether it has replicas of the application, and nothing says whose they are.
   [[nodiscard]] bool has_unclaimed_data() const;
 
@@ -187,6 +199,8 @@ class Site {
   std::optional<std::uint32_t> stored_level_ = setup_.held_level;
   bool is_storing_level_ = false;
   bool is_list_current_ = false;
+  std::string objection_;  // of `list_`
+  std::optional<GroupRange> stored_range_ = setup_.accepted_range;
   std::map<NodeId, bool> has_answered_;  // of the hosts that were asked since the start
   HostListPtr list_ = std::make_shared<const HostList>();
   std::vector<PeerAddress> contacts_ = setup_.contacts;

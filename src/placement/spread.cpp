@@ -13,7 +13,9 @@ std::size_t Spread::crowding(NodeId host, const Hosts& others) const {
   for (const NodeId each : others) {
     const ListedHost& other = list_.hosts.at(each);
     if (each == host || (!own.machine.empty() && own.machine == other.machine)) sum += kClash;
-    if (!own.zone.empty() && own.zone == other.zone) ++sum;
+    if (own.zone != other.zone) continue;
+    if (!own.zone.empty()) sum += kZone;
+    if (!own.kernel.empty() && own.kernel == other.kernel) ++sum;
   }
   return sum;
 }
@@ -30,17 +32,19 @@ NodeId Spread::best(GroupId group, const Hosts& candidates, const Hosts& others)
 
 Spread::Hosts Spread::emptiest(Hosts candidates) {
   std::ranges::sort(candidates, {}, [this](NodeId host) { return std::pair(load[host], host); });
-  std::set<std::pair<std::string, std::string>> seen;
+  std::set<std::tuple<std::string, std::string, std::string>> seen;
   std::erase_if(candidates, [&](NodeId host) {
-    return !seen.emplace(list_.hosts.at(host).zone, list_.hosts.at(host).machine).second;
+    const ListedHost& own = list_.hosts.at(host);
+    return !seen.emplace(own.zone, own.machine, own.kernel).second;
   });
   return candidates;
 }
 
-bool Spread::could_improve(const Hosts& hosts, std::size_t zones) const {
+bool Spread::could_improve(const Hosts& hosts, std::size_t zones, std::size_t kernels) const {
   return count_zones(hosts) < std::min(hosts.size(), zones) ||
+         count_kernels(hosts) < std::min(hosts.size(), kernels) ||
          std::ranges::any_of(hosts, [&](NodeId host) {
-           return crowding(host, without(hosts, host)) * zones >= hosts.size();
+           return crowding(host, without(hosts, host)) / kZone * zones >= hosts.size();
          });
 }
 

@@ -14,12 +14,13 @@ class Spread {
 
   explicit Spread(const HostList& list) : list_(list) {}
 
-  /// Returns how badly a replica on `host` fits beside those on `others`. Each in the same zone
-  /// counts 1, and each on the same host or machine kClash.
+  /// Returns how badly a replica on `host` fits beside those on `others`. Each on the same host or
+  /// named machine counts kClash. Each in the same zone counts kZone, and 1 more if it runs on the
+  /// same kernel.
   [[nodiscard]] std::size_t crowding(NodeId host, const Hosts& others) const;
-  /// It exceeds any count of replicas in one zone, so that no gain in zones can put two replicas of
-  /// a group on one machine.
-  static constexpr std::size_t kClash = 1'000;
+  /// Each exceeds what all replicas of a group can add up to in the lesser ways.
+  static constexpr std::size_t kClash = 10'000;
+  static constexpr std::size_t kZone = 100;
 
   /// Returns the candidate that fits best beside `others`, and of those the one with the least
   /// load. It is 0 if all clash. `group` breaks ties, so that the same hosts do not always go
@@ -27,8 +28,13 @@ class Spread {
   [[nodiscard]] NodeId best(GroupId group, const Hosts& candidates, const Hosts& others);
   /// Returns the candidate with the least load of each zone and machine, the least first.
   [[nodiscard]] Hosts emptiest(Hosts candidates);
-  /// Returns whether the candidates have enough zones to spread `hosts` further.
-  [[nodiscard]] bool could_improve(const Hosts& hosts, std::size_t zones) const;
+  /// Returns whether the candidates have enough zones or kernels to spread `hosts` further.
+  [[nodiscard]] bool could_improve(const Hosts& hosts,
+                                   std::size_t zones,
+                                   std::size_t kernels) const;
+  [[nodiscard]] std::size_t count_kernels(const Hosts& hosts) const {
+    return count(hosts, &ListedHost::kernel);
+  }
   [[nodiscard]] std::size_t count_zones(const Hosts& hosts) const {
     return count(hosts, &ListedHost::zone);
   }

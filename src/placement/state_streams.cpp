@@ -31,13 +31,8 @@ void StateStreams::open(GroupId id, Reply reply) {
     streams_.at(number).source = std::move(source);
     read(number, streams_.at(number));
   };
-  group->ask([&asked = *group,
-              done = site_.back_in_strand<error_code, std::unique_ptr<SnapshotSource>>(captured)](
-                 driver::Driver& own) mutable {
-    own.read_index([&asked, done = std::move(done)](error_code failed, Index) mutable {
-      failed ? done(failed, nullptr) : asked.capture(std::move(done));
-    });
-  });
+  group->capture_current(
+      site_.back_in_strand<error_code, std::unique_ptr<SnapshotSource>>(captured));
 }
 
 void StateStreams::read(std::uint64_t id, Stream& stream) {

@@ -16,6 +16,7 @@ struct Rules {
   /// A host counts as steady after so long, and a learner gets three times this to come back.
   std::uint64_t steady_ticks = 0;
   bool balances_leaders = true;
+  GroupRange range = {};
 };
 
 /// All times are ticks of the coordinator's clock. A new coordinator starts with a new survey, so

@@ -50,6 +50,11 @@ void Sweeper::tick() {
   // An old poll does not prove that a host of the new history still runs.
   if (site_.now() >= polled_at_ + 3 * site_.timeout_ticks()) reporting_.clear();
   std::set<GroupId> hidden;
+  if (!site_.has_right_range()) {
+    for (const GroupId id : site_.catalog().groups())
+      hidden.insert(id);
+    hidden.erase(kHostListGroup);
+  }
   for (const GroupId id : suspects_) {
     const bool is_left_behind = site_.is_left_behind(id);
     if (is_left_behind || site_.is_impostor() || reviewed_->is_removed(id)) hidden.insert(id);

@@ -48,6 +48,7 @@ Result<void> GroupParts::ask_state_machine() {
     versions = state_machine.command_versions();
     digest_version = state_machine.digest_version();
     clock = state_machine.clock_of_sessions();
+    if (&state_machine != &witness_state_machine()) has_sessions = clock != nullptr;
     has_parallel_queries = state_machine.answers_queries_in_parallel();
     return {};
   });
@@ -79,7 +80,8 @@ Result<driver::Recovered> recover(Engine& engine,
                             engine.options().remedies,
                             parts.is_forced,
                             engine.options().health.max_repairs > 0,
-                            applied ? std::nullopt : std::optional(applied.error())});
+                            applied ? std::nullopt : std::optional(applied.error()),
+                            parts.has_sessions});
   });
 }
 
@@ -89,6 +91,7 @@ Result<std::shared_ptr<Group>> Group::create(const std::shared_ptr<Engine>& engi
                                              GroupParts parts,
                                              const driver::Recovered& recovered) {
   fit_to_transport(options, *engine, id);
+  options.self.settings.has_sessions = parts.has_sessions;
   auto given = driver_options(options, parts.kind, engine->draw_number());
   given.newest_version = parts.versions.newest;
   given.digest_version = parts.digest_version;
@@ -122,7 +125,8 @@ Group::Group(std::shared_ptr<Engine> engine, GroupId id, NodeOptions& options, G
       transfers_(*this,
                  parts.kind == StateMachineKind::on_disk &&
                      (!parts.may_unpack || !takes_files_over(parts.state_machine))),
-      clock_(parts.clock ? std::make_unique<GroupClock>(parts.clock) : nullptr),
+      clock_(parts.clock ? std::make_unique<GroupClock>(parts.clock, engine_->draw_number())
+                         : nullptr),
       gate_(parts.has_parallel_queries ? std::make_shared<QueryThreads::Gate>() : nullptr),
       requests_(*this, take_request_options(options)),
       first_wait_(options.shorten_first_wait && !options.lease_reads ? std::make_unique<FirstWait>()

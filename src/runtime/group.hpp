@@ -41,8 +41,9 @@ struct GroupParts {
   std::optional<std::uint32_t> cluster_hold = {};  ///< as in driver::DriverOptions
   std::shared_ptr<ClusterClock> clock = {};
   bool has_parallel_queries = false;
+  std::optional<bool> has_sessions = {};  ///< as in MemberSettings
 
-  /// Sets `kind`, the versions and the last two. Errors: state_machine_failed.
+  /// Sets `kind`, the versions and the last three. Errors: state_machine_failed.
   [[nodiscard]] Result<void> ask_state_machine();
   /// Asks the state machine at the first call, which may block.
   const Result<Index>& applied_index();
@@ -120,6 +121,8 @@ class Group final : private hub::ReplicaPorts,
              const detail::CallPtr& call,
              const std::function<void(Result<Bytes>)>& done);
   void capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);
+  /// Captures after a linearizable read, so the state has every acknowledged command.
+  void capture_current(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);
   void change_membership(const MembershipChange& change,
                          detail::Completion<error_code, MembershipPtr> done);
   void report_damage(Error damage, UntilRepaired meanwhile = UntilRepaired::stop_serving);

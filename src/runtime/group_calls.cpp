@@ -179,6 +179,14 @@ void Group::capture(CaptureCompletion done) {
   });
 }
 
+void Group::capture_current(CaptureCompletion done) {
+  ask([this, done = std::move(done)](driver::Driver& own) mutable {
+    own.read_index([this, done = std::move(done)](error_code failed, Index) mutable {
+      failed ? done(failed, nullptr) : capture(std::move(done));
+    });
+  });
+}
+
 Result<std::unique_ptr<SnapshotSource>> Group::capture_now(const SnapshotMeta& meta) {
   auto source = base::no_throw(Errc::state_machine_failed, [&] {
     return base::not_null(

@@ -8,6 +8,7 @@
 
 #include "raftkit/sessions.hpp"
 
+#include "base/random.hpp"
 #include "driver/timekeeper.hpp"
 
 namespace raftkit::runtime {
@@ -17,7 +18,7 @@ namespace raftkit::runtime {
 /// time. Owner: the engine's strand.
 class GroupClock final : public driver::Timekeeper {
  public:
-  explicit GroupClock(std::shared_ptr<ClusterClock> clock);
+  GroupClock(std::shared_ptr<ClusterClock> clock, std::uint64_t seed);
   GroupClock(const GroupClock&) = delete;
   GroupClock(GroupClock&&) = delete;
   GroupClock& operator=(const GroupClock&) = delete;
@@ -50,6 +51,7 @@ class GroupClock final : public driver::Timekeeper {
   void follow_log(const PersistBatch& batch);
 
   std::shared_ptr<ClusterClock> clock_;
+  base::Random random_;      // for the IDs of sessions
   Index anchor_;             // No later entry of the log has a stamp.
   std::vector<Term> terms_;  // The leaders of these terms have had the entry at `anchor_`.
   EntryId last_;

@@ -285,6 +285,12 @@ void GroupLog::write_about_peer(const driver::HealthReport& report) {
       "entry_too_large",
       "an entry is too large to be sent to a follower, which waits for a snapshot; raise "
       "max_command_bytes, or the transport's max_message_bytes");
+  say(Kind::witness_is_new,
+      LogLevel::warn,
+      "witness_is_new",
+      "this witness has no data, so it cannot tell whether the candidate lacks writes, and does "
+      "not "
+      "vote; bring back the other data members, or recover from the candidate");
   say(Kind::leader_blocked,
       LogLevel::warn,
       "leader_blocked",

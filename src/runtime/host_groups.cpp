@@ -132,8 +132,11 @@ Result<SnapshotMeta> prepare_beginning(GroupOptions& options, GroupParts& parts,
   return beginning;
 }
 
-Result<void> survive(LogStorage& log, GroupId group, const Member& self, std::uint64_t known_era) {
-  const auto plan = driver::plan_to_survive(log, group, self, driver::Fence::by_era, known_era);
+Result<void> survive(LogStorage& log,
+                     GroupId group,
+                     const Member& self,
+                     const driver::Survival& how) {
+  const auto plan = driver::plan_to_survive(log, group, self, how);
   if (!plan) return plan.error();
   return *plan ? log.write({&**plan, 1}) : Result<void>();
 }
@@ -235,11 +238,14 @@ void GroupManager::then(Start& start, Result<void> outcome, Step next) {
 void GroupManager::create_log(Start& start) {
   PersistBatch first = std::move(start.first).value();
   const GroupOptions& options = start.options;
-  // The era tells a restored group from the replicas that it leaves behind.
-  if (layer_ != nullptr && !options.node.join && (options.seed || options.generation != 0)) {
+  if (!options.node.join && (options.seed || options.generation != 0)) {
     const std::uint64_t digest = first.snapshot.value().membership->founding_digest;
     Term& term = first.hard_state.value().term;
-    term = std::max(term, Term{layer_->era_of_restored(start.group, digest) << driver::kEraShift});
+    // The era tells a restored group from the replicas that it leaves behind.
+    if (layer_ != nullptr)
+      term =
+          std::max(term, Term{layer_->era_of_restored(start.group, digest) << driver::kEraShift});
+    if (start.parts.clock != nullptr) term = driver::renewed(term);
   }
   engine_->hub().create_log({options.node.self.id, std::move(first)},
                             [this, &start](const Result<void>& outcome) {
@@ -266,7 +272,10 @@ void GroupManager::recover(Start& start) {
 void GroupManager::force(Start& start) {
   engine_->after_writes([this, &start, era = layer_ == nullptr ? 0 : layer_->era_of(start.group)] {
     const auto call = [&] {
-      return survive(engine_->log(), start.group, start.options.node.self, era);
+      return survive(engine_->log(),
+                     start.group,
+                     start.options.node.self,
+                     {driver::Fence::by_era, era, start.parts.clock != nullptr});
     };
     then(start, base::no_throw(Errc::storage_failed, call), &GroupManager::recover);
   });

@@ -4,6 +4,7 @@
 //
 //   request   C1 "rs" 1 · 1 kind · 2 cluster time · 3 session · 4 sequence · 5 first unanswered ·
 //             6 timeout in ms · 7 max unanswered · 8 max answer bytes · 9 max sessions · 15 command
+//             Version 2 is only for an opening that names its session.
 //   answer    1 status · 2 index · 15 response
 #include <algorithm>
 #include <cstring>
@@ -16,16 +17,17 @@
 #include "raftkit/sessions.hpp"
 
 #include "base/protobuf_wire.hpp"
+#include "base/session_use.hpp"
 #include "sessions/encoding.hpp"
 
 namespace raftkit {
 
 namespace {
 
-// Who forgets the envelope must be told so, and not stop the cluster as a later release would: C1
-// is in no text, and the version after it is one of few.
-constexpr std::string_view kMagic = "\xC1rs";
-constexpr std::uint8_t kVersion = 1;
+// Who forgets the envelope must be told so, and not stop the cluster as a later release would. So
+// the version after the magic is one of few.
+constexpr std::string_view kMagic = base::kSessionRequestMagic;
+constexpr std::uint8_t kVersion = 2;
 constexpr std::uint8_t kLastVersion = 31;  // that a later release may have
 constexpr std::size_t kPreambleBytes = 4;
 constexpr std::uint32_t kContentField = 15;
@@ -42,6 +44,9 @@ struct Fields {
   sessions::OptionFields options = {};
   std::string_view command = {};
 
+  [[nodiscard]] std::uint8_t version() const {
+    return kind == static_cast<std::uint64_t>(Kind::open) && session != 0 ? 2 : 1;
+  }
   friend bool operator==(const Fields&, const Fields&) = default;
 };
 
@@ -51,6 +56,7 @@ Fields fields_of(const PlainCommand& plain) {
 
 Fields fields_of(const OpenSession& open) {
   return {.kind = static_cast<std::uint64_t>(Kind::open),
+          .session = open.id.value,
           .options = sessions::OptionFields::of(open.options)};
 }
 
@@ -78,6 +84,8 @@ Result<void> check(const PlainCommand& plain) {
 }
 
 Result<void> check(const OpenSession& open) {
+  if (open.id.value != 0 && !sessions::is_drawn(open.id))
+    return Error(Errc::invalid_argument, "OpenSession::id is set: leave it 0");
   return open.options.validate();
 }
 
@@ -147,7 +155,7 @@ Result<SessionRequest> request_of(const Fields& fields, const Bytes& command) {
     case Kind::open: {
       const auto options = fields.options.options();
       if (!options) return Error(Errc::malformed, options.error().detail());
-      return OpenSession{*options};
+      return OpenSession{*options, session};
     }
     case Kind::command:
       return SessionCommand{session, fields.sequence, fields.first_unanswered, command};
@@ -172,7 +180,7 @@ std::optional<Stamp> find_stamp(std::string_view bytes) {
   constexpr char time_tag = 2 << 3;
   const auto is_last = [](char byte) { return static_cast<std::uint8_t>(byte) < 0x80; };
   if (bytes.size() <= Stamp::kOffset || !bytes.starts_with(kMagic) ||
-      bytes[kPreambleBytes - 1] != static_cast<char>(kVersion) ||
+      bytes[kPreambleBytes - 1] < 1 || bytes[kPreambleBytes - 1] > static_cast<char>(kVersion) ||
       bytes[kPreambleBytes] != kind_tag || !is_last(bytes[kPreambleBytes + 1]))
     return std::nullopt;
   if (bytes[Stamp::kOffset] != time_tag) return Stamp();
@@ -228,9 +236,9 @@ Result<Bytes> encode_session_request(const SessionRequest& request, std::uint64_
   head.varint(5, fields.first_unanswered);
   fields.options.write(head);
   if (!fields.command.empty()) head.text_head(kContentField, fields.command.size());
-  constexpr auto kVersionByte = static_cast<char>(kVersion);
+  const auto version = static_cast<char>(fields.version());
   return sessions::concatenate(
-      {kMagic, std::string_view(&kVersionByte, 1), head.bytes(), fields.command});
+      {kMagic, std::string_view(&version, 1), head.bytes(), fields.command});
 }
 
 Result<Bytes> encode_plain_command(Bytes command, std::uint64_t cluster_time) {
@@ -252,7 +260,7 @@ Result<StampedSessionRequest> decode_session_request(const Bytes& payload) {
     return Error(Errc::malformed, "not a session request");
   // Whether a plain char has a sign depends on the processor, and members must agree.
   const auto version = static_cast<std::uint8_t>(bytes[kPreambleBytes - 1]);
-  if (version < kVersion || version > kLastVersion)
+  if (version == 0 || version > kLastVersion)
     return Error(Errc::malformed, "not a session request");
   if (version > kVersion)
     return Error(Errc::not_supported, "the session request was written by a newer version");
@@ -265,7 +273,7 @@ Result<StampedSessionRequest> decode_session_request(const Bytes& payload) {
   // Nothing that this kind does not have.
   Fields expected = std::visit([](const auto& its) { return fields_of(its); }, *request);
   expected.time = fields->time;
-  if (expected != *fields)
+  if (expected != *fields || expected.version() != version)
     return Error(Errc::malformed, "the session request has a field of another request type");
   return StampedSessionRequest{*std::move(request), fields->time};
 }
@@ -376,6 +384,15 @@ Bytes with_stamp(const Bytes& request, std::uint64_t cluster_time) {
   time.varint(2, cluster_time);
   return concatenate(
       {bytes.substr(0, Stamp::kOffset), time.bytes(), bytes.substr(find_stamp(bytes).value().end)});
+}
+
+void maybe_draw_id(Bytes& request, base::Random& random) {
+  if (request.view()[kPreambleBytes + 1] != static_cast<char>(Kind::open)) return;
+  auto stamped = decode_session_request(request);
+  auto* const open = stamped ? std::get_if<OpenSession>(&stamped->request) : nullptr;
+  if (open == nullptr) return;
+  open->id = SessionId{kFirstDrawnId + random.next() % kFirstDrawnId};
+  request = encode_session_request(*open, stamped->cluster_time).value();
 }
 
 Bytes concatenate(std::initializer_list<std::string_view> parts) {

@@ -9,11 +9,18 @@
 #include "raftkit/sessions.hpp"
 
 #include "base/protobuf_wire.hpp"
+#include "base/random.hpp"
 
 namespace raftkit::sessions {
 
 /// That a session may be granted.
 inline constexpr std::chrono::milliseconds kLongestTimeout = std::chrono::hours(24 * 30);
+
+/// A drawn ID lies from here to twice this, so that clients can keep it in a double.
+inline constexpr std::uint64_t kFirstDrawnId = std::uint64_t{1} << 52;
+[[nodiscard]] constexpr bool is_drawn(SessionId id) {
+  return id.value / kFirstDrawnId == 1;
+}
 
 /// SessionOptions as fields 6 to 9 of a message.
 struct OptionFields {
@@ -45,6 +52,8 @@ struct OptionFields {
 [[nodiscard]] std::optional<std::uint64_t> stamp_of(const Bytes& payload);
 /// Returns the request with another cluster time. It must have a stamp_of().
 [[nodiscard]] Bytes with_stamp(const Bytes& request, std::uint64_t cluster_time);
+/// Gives the session a random ID if `request` opens one. It must have a stamp_of().
+void maybe_draw_id(Bytes& request, base::Random& random);
 
 [[nodiscard]] Bytes concatenate(std::initializer_list<std::string_view> parts);
 

@@ -5,6 +5,7 @@
 
 #include "raftkit/sessions.hpp"
 
+#include "base/session_use.hpp"
 #include "sessions/encoding.hpp"
 #include "sessions/table.hpp"
 #include "sessions/table_snapshot.hpp"
@@ -61,7 +62,7 @@ void SessionStateMachine::Impl::apply(std::span<const Command> commands,
     const Command& command = commands[i];
     const auto stamped = sessions::decode_committed_request(command.payload);
     if (!stamped) {
-      results[i] = sessions::encode_answer({SessionStatus::malformed, {}, {}});
+      results[i] = base::skipped_result();
       continue;
     }
     table_.advance(stamped->cluster_time);
@@ -79,7 +80,7 @@ void SessionStateMachine::Impl::take(const PlainCommand& plain, EntryId id, Byte
 }
 
 void SessionStateMachine::Impl::take(const OpenSession& open, EntryId id, Bytes& result) {
-  result = table_.open(id.index, open.options);
+  result = table_.open(id.index, open);
 }
 
 void SessionStateMachine::Impl::take(const SessionCommand& command, EntryId id, Bytes& result) {
@@ -157,19 +158,31 @@ class SessionSource final : public SnapshotSource {
   sessions::TableWriter table_;
 };
 
+/// A seed may come from a program without sessions. Its members have yet to publish themselves.
+bool is_seed(const SnapshotMeta& meta) {
+  const auto is_new = [](const Member& each) { return each.store == StoreId{0}; };
+  return meta.membership != nullptr && !meta.membership->members.empty() &&
+         std::ranges::all_of(meta.membership->members, is_new);
+}
+
 class SessionSink final : public SnapshotSink {
  public:
   using Replace = std::function<void(sessions::SessionTable)>;
 
-  SessionSink(Index applied, std::unique_ptr<SnapshotSink> content, Replace replace)
-      : table_(applied), content_(std::move(content)), replace_(std::move(replace)) {}
+  SessionSink(const SnapshotMeta& meta, std::unique_ptr<SnapshotSink> content, Replace replace)
+      : table_(meta.last.index),
+        content_(std::move(content)),
+        replace_(std::move(replace)),
+        lacks_table_(is_seed(meta)) {}
 
   [[nodiscard]] Result<void> write(std::span<const std::byte> bytes) override {
-    if (auto taken = table_.write(bytes); !taken) return taken;
+    if (!bytes.empty() && !std::exchange(has_begun_, true))
+      lacks_table_ = lacks_table_ && !sessions::TableReader::may_begin_with(bytes);
+    if (auto taken = lacks_table_ ? Result<void>() : table_.write(bytes); !taken) return taken;
     return bytes.empty() ? Result<void>() : content_->write(bytes);
   }
   [[nodiscard]] Result<void> commit() override {
-    if (!table_.is_complete())
+    if (!lacks_table_ && !table_.is_complete())
       return Error(Errc::corrupt_data,
                    "sessions: the snapshot ends in the middle of the session table");
     if (auto committed = content_->commit(); !committed) return committed;
@@ -181,6 +194,8 @@ class SessionSink final : public SnapshotSink {
   sessions::TableReader table_;
   std::unique_ptr<SnapshotSink> content_;
   Replace replace_;
+  bool lacks_table_;
+  bool has_begun_ = false;
 };
 
 Result<void> check_kind(const StateMachine& machine) {
@@ -234,7 +249,7 @@ Result<std::unique_ptr<SnapshotSink>> SessionStateMachine::restore(const Snapsho
   auto content = machine_->restore(meta);
   if (!content || *content == nullptr) return content;
   return std::unique_ptr<SnapshotSink>(std::make_unique<SessionSink>(
-      meta.last.index, *std::move(content), [this](sessions::SessionTable table) {
+      meta, *std::move(content), [this](sessions::SessionTable table) {
         impl_->replace(std::move(table));
       }));
 }

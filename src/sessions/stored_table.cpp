@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "base/session_use.hpp"
 #include "sessions/encoding.hpp"
 #include "sessions/session_fields.hpp"
 
@@ -13,7 +14,7 @@ namespace raftkit::sessions {
 
 namespace {
 
-constexpr std::uint64_t kRecordVersion = 1;
+constexpr std::uint64_t kRecordVersion = 2;
 constexpr std::size_t kNumberBytes = 8;
 
 std::string bytes_of(std::uint64_t number) {
@@ -154,7 +155,7 @@ SessionRecords StoredTable::changes() const {
   SessionRecords records;
   if (has_new_requests_ && stored_time_ != table_.cluster_time()) {
     base::ProtoWriter writer;
-    writer.varint(1, kRecordVersion);
+    writer.varint(1, SessionTable::format_version(table_.sessions()));
     writer.varint(2, table_.cluster_time());
     records[head_key({})] = writer.take();
   }
@@ -214,7 +215,7 @@ Result<void> StoredTable::repeat(Index index, const Bytes& note) {
 StoredTable::Applied StoredTable::apply(const Command& entry, const CarryOut& carry_out) {
   auto stamped = decode_committed_request(entry.payload);
   has_new_requests_ = true;
-  if (!stamped) return {encode_answer({SessionStatus::malformed, {}, {}}), std::nullopt};
+  if (!stamped) return {base::skipped_result(), std::nullopt};
   table_.advance(stamped->cluster_time);
   Bytes answer = std::visit([&](const auto& request) { return take(request, entry, carry_out); },
                             stamped->request);
@@ -231,7 +232,7 @@ Bytes StoredTable::take(const PlainCommand& plain,
 Bytes StoredTable::take(const OpenSession& open,
                         const Command& entry,
                         const CarryOut& /*carry_out*/) {
-  return table_.open(entry.id.index, open.options);
+  return table_.open(entry.id.index, open);
 }
 
 Bytes StoredTable::take(const SessionCommand& command,

@@ -42,10 +42,17 @@ void SessionTable::advance(std::uint64_t cluster_time) {
     erase(sessions_.find(by_expiry_.begin()->second));
 }
 
-Bytes SessionTable::open(Index at, const SessionOptions& options) {
+std::uint32_t SessionTable::format_version(const Sessions& sessions) {
+  const auto last = sessions.rbegin();
+  return last != sessions.rend() && last->first.value > last->second.last_used.value ? 2 : 1;
+}
+
+Bytes SessionTable::open(Index at, const OpenSession& request) {
+  const SessionOptions& options = request.options;
+  const SessionId id = request.id.value == 0 ? SessionId{at.value} : request.id;
+  if (sessions_.contains(id)) return answer_of(SessionStatus::refused);  // It was drawn twice.
   while (sessions_.size() >= options.max_sessions)
     erase(sessions_.find(by_use_.begin()->second));
-  const SessionId id{at.value};
   Session& session = sessions_[id];
   session.options = options;
   session.last_used = at;
@@ -53,7 +60,7 @@ Bytes SessionTable::open(Index at, const SessionOptions& options) {
   by_use_.emplace(at, id);
   by_expiry_.emplace(session.expires_after(), id);
   if (observer_ != nullptr) observer_->on_use(id);
-  return answer_of(SessionStatus::opened, at);
+  return answer_of(SessionStatus::opened, Index{id.value});
 }
 
 std::optional<Bytes> SessionTable::admit(Index at, const SessionCommand& command) {
@@ -136,11 +143,12 @@ void SessionTable::erase(Sessions::iterator at) {
 }
 
 Result<void> SessionTable::restore(SessionId id, Session session, Index applied) {
-  if (id.value == 0 || id.value > applied.value)
+  const Index opened{is_drawn(id) ? 0 : id.value};
+  if (id.value == 0 || opened > applied)
     return contradiction(id, "has an ID that is 0 or above the snapshot's index");
   if (!sessions_.empty() && id <= sessions_.rbegin()->first)
     return contradiction(id, "is out of order");
-  if (session.last_used.value < id.value || session.last_used > applied)
+  if (session.last_used < opened || session.last_used > applied)
     return contradiction(id, "was used before it was opened, or after the snapshot");
   if (session.last_used_time > cluster_time_ || session.expires_after() < cluster_time_)
     return contradiction(id, "was used in the future, or has expired");
@@ -154,7 +162,7 @@ Result<void> SessionTable::restore(SessionId id, Session session, Index applied)
       return contradiction(id, "has more answers than max_unanswered allows");
     const auto answer = decode_session_answer(kept.answer);
     if (!answer || answer->status != SessionStatus::applied || answer->index > applied ||
-        answer->index.value <= id.value)
+        answer->index <= opened)
       return contradiction(id, "has an invalid answer");
     previous = kept.sequence;
     kept.response_bytes = answer->response.size();

@@ -34,6 +34,9 @@ class SessionTable {
   };
   using Sessions = std::map<SessionId, Session>;
 
+  /// Returns the lowest version of the stored forms that can hold these sessions.
+  [[nodiscard]] static std::uint32_t format_version(const Sessions& sessions);
+
   /// Hears of every change, to keep it elsewhere, too.
   class Observer {
    public:
@@ -65,7 +68,7 @@ class SessionTable {
   /// 1 ms more than the longest timeout. Forgets what has expired.
   void advance(std::uint64_t cluster_time);
   /// Answers with the new session's id.
-  Bytes open(Index at, const SessionOptions& options);
+  Bytes open(Index at, const OpenSession& request);
   /// The command's answer, if it is not to be applied; otherwise keep() must follow before the
   /// session is asked for anything else.
   [[nodiscard]] std::optional<Bytes> admit(Index at, const SessionCommand& command);

@@ -14,7 +14,7 @@ namespace raftkit::sessions {
 namespace {
 
 constexpr std::string_view kMagic = "rkitsess";
-constexpr std::uint32_t kVersion = 1;
+constexpr std::uint32_t kVersion = 2;
 constexpr std::uint64_t kMaxPieceBytes = std::uint64_t{1} << 40;
 constexpr std::size_t kCrcBytes = sizeof(std::uint32_t);
 
@@ -47,7 +47,7 @@ std::string encode(SessionId id, const SessionTable::Session& session) {
 TableWriter::TableWriter(SessionTable::Sessions sessions, std::uint64_t cluster_time, Index applied)
     : sessions_(std::move(sessions)), next_(sessions_.begin()) {
   put(kMagic);
-  put(number_bytes(kVersion));
+  put(number_bytes(SessionTable::format_version(sessions_)));
   base::ProtoWriter head;
   head.varint(1, applied.value);
   head.varint(2, cluster_time);
@@ -86,6 +86,11 @@ std::size_t TableWriter::read(std::span<std::byte> buffer) {
 }
 
 // --- reading
+
+bool TableReader::may_begin_with(std::span<const std::byte> bytes) {
+  const std::size_t count = std::min(bytes.size(), kMagic.size());
+  return std::ranges::equal(bytes.first(count), bytes_of(kMagic).first(count));
+}
 
 std::size_t TableReader::size_of_part() const {
   switch (expects_) {
@@ -127,7 +132,7 @@ Result<void> TableReader::finish_part() {
     if (!std::string_view(part_).starts_with(kMagic))
       return damaged("the snapshot does not begin with a table of sessions");
     const auto version = wire::load_little_endian<std::uint32_t>(bytes.subspan(kMagic.size()));
-    if (version != kVersion)
+    if (version == 0 || version > kVersion)
       return Error(Errc::not_supported,
                    "sessions: the snapshot's session table has the unsupported format version " +
                        std::to_string(version));

@@ -47,6 +47,7 @@ class TableReader {
   /// `applied`: of the snapshot that it should be.
   explicit TableReader(Index applied) : applied_(applied) {}
 
+  [[nodiscard]] static bool may_begin_with(std::span<const std::byte> bytes);
   /// Takes what belongs to the table from the front of `bytes`. Errors: corrupt_data,
   /// not_supported.
   [[nodiscard]] Result<void> write(std::span<const std::byte>& bytes);

@@ -179,8 +179,8 @@ constexpr Index kApplied{9};
 
 SessionTable table() {
   SessionTable table(1000);
-  static_cast<void>(table.open(Index{3}, SessionOptions()));
-  static_cast<void>(table.open(Index{4}, SessionOptions()));
+  static_cast<void>(table.open(Index{3}, OpenSession()));
+  static_cast<void>(table.open(Index{4}, OpenSession()));
   const SessionAnswer answer{SessionStatus::applied, Index{6}, Bytes::copy_of("answer")};
   static_cast<void>(table.admit(Index{6}, {SessionId{3}, 2, 1, Bytes::copy_of("command")}));
   table.keep(SessionId{3}, {2, sessions::encode_answer(answer), answer.response.size()});

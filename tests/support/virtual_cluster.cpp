@@ -165,6 +165,12 @@ placement::Setup VirtualHost::make_setup() {
                                 1 << 20,
                                 std::vector<std::uint64_t>(groups.size(), 1'000)};
   };
+  setup.kernel = kernel;
+  setup.accepted_range = accepted_range;
+  setup.store_range = [this](const placement::GroupRange& range) {
+    accepted_range = range;
+    return Result<void>();
+  };
   return setup;
 }
 
@@ -236,6 +242,7 @@ void VirtualHost::kill() {
 }
 
 void VirtualHost::wipe() {
+  accepted_range.reset();
   store_ = StoreId{cluster_.random_.next() | 1U};
   files_ = std::make_unique<testing::SimFiles>(testing::SimLogKind::wal);
 }

@@ -103,6 +103,8 @@ class VirtualHost {
   [[nodiscard]] bool is_placed() const;
 
   Troubles troubles;
+  std::string kernel;
+  std::optional<placement::GroupRange> accepted_range;  ///< as if it were on the disk
   std::vector<GroupId> set_aside;
   std::vector<GroupId> measured;  ///< each group whose size the placement has asked for
   std::shared_ptr<Lines> log = std::make_shared<Lines>();

@@ -174,7 +174,7 @@ class Server {
     fit_into(memory_, options);
     auto opened = adopt(KvStateMachine::open(options));
     if (opened || opened.error() != raftkit::Errc::corrupt_data || home.is_first_start ||
-        options_.member.max_repairs == 0 || options_.member.force_new_cluster)
+        !home.may_repair)
       return opened;
     return adopt(KvStateMachine::open_placeholder(options, opened.error()));
   } catch (const std::system_error& error) {
@@ -406,6 +406,7 @@ raftkit::LaunchOptions common_launch_options(const ServerOptions& options,
   launch.attributes[kLevelAttribute] = std::to_string(number_of(kLastAttributeLevel));
   launch.program_version = number_of(kNewestLevel);
   launch.admin_tool = "etcdctl";
+  launch.may_split_cluster = true;
   launch.control.permit = [](std::string_view command) -> raftkit::Result<void> {
     // The others would bypass kvstore's member IDs, its feature level or its backup format.
     for (const char* safe : {"status",

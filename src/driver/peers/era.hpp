@@ -1,4 +1,4 @@
-// The part of a term that fences the replicas which a forced recovery has left behind.
+// The parts of a term that tell a recovered or restored history from the one before it.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +18,19 @@ inline constexpr unsigned kEraShift = 32;
 
 [[nodiscard]] constexpr Term next_era(Term term) {
   return Term{(era_of(term) + 1) << kEraShift};
+}
+
+/// A history with sessions is *renewed* if a restore or a recovery has begun it. Its leaders draw
+/// the IDs of sessions, because old clients may hold any log index as theirs. The mark is a bit of
+/// the term, so that each leader knows it before it has applied anything.
+inline constexpr std::uint64_t kRenewedBit = std::uint64_t{1} << (kEraShift - 1);
+
+[[nodiscard]] constexpr Term renewed(Term term) {
+  return Term{term.value | kRenewedBit};
+}
+
+[[nodiscard]] constexpr bool is_renewed(Term term) {
+  return renewed(term) == term;
 }
 
 }  // namespace raftkit::driver

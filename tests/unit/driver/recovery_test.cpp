@@ -423,6 +423,6 @@ TEST_CASE("Forcing a group ends the verdict of the member with the only copy", "
   const auto again = world.recover(StateMachineKind::in_memory);
   CHECK(again.value().verdict.value().reason == base::Verdict::Reason::only_copy);
   world.write(
-      *driver::plan_to_survive(*world.log, {}, options.self, driver::Fence::by_era).value());
+      *driver::plan_to_survive(*world.log, {}, options.self, {driver::Fence::by_era}).value());
   CHECK_FALSE(world.recover(StateMachineKind::in_memory).value().verdict);
 }

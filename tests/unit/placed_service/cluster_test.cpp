@@ -232,7 +232,7 @@ std::vector<std::filesystem::path> back_up(const std::string& directory) {
   return files;
 }
 
-TEST_CASE("A backup lacks the removed groups, and needs no quorum of the list of hosts") {
+TEST_CASE("A backup lacks the removed groups, and a stale one needs no quorum of the list") {
   const TemporaryDirectory root;
   constexpr GroupId gone{1};
   Cluster cluster(1);
@@ -243,7 +243,8 @@ TEST_CASE("A backup lacks the removed groups, and needs no quorum of the list of
   must(host.remove_groups({gone}));
   must(host.erase_replica(kHostListGroup));
 
-  must(host.backup_cluster(root / "backup"));
+  CHECK(error_of(host.backup_cluster(root / "backup")) == Errc::no_leader);
+  must(host.backup_cluster(root / "backup", {.may_be_stale = true}));
 
   Cluster restored(1);
   restored.backup = root / "backup";

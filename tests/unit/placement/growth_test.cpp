@@ -85,13 +85,13 @@ TEST_CASE("A lower number of replicas takes effect when all hosts have it") {
   count_to(cluster[0], 2);
 }
 
-TEST_CASE("A call or a higher number in the options adds groups") {
+TEST_CASE("A call adds groups, and a host may then name them in its options") {
   VirtualCluster cluster(1, kGroups);
   cluster.placement->replicas = 1;
   cluster.found();
   VirtualHost& host = cluster[0];
   CHECK(error_of(host.propose(GroupId{99}, "a")) == Errc::not_found);
-  must(host.change({.added = {{GroupId{0}, {}}, {GroupId{99}, {}}}}));
+  must(host.change({.added = {{GroupId{0}, {}}, {GroupId{kGroups}, {}}, {GroupId{99}, {}}}}));
   CHECK(host.ask(GroupId{99}) == "1");
   host.stop();
   ++cluster.placement->groups;

@@ -211,10 +211,10 @@ TEST_CASE("After a restore, a host's command does not get the answer of another 
   VirtualHost& survivor = cluster[1].start();
   const Index first_command = must(survivor.propose({}, "a")).index;
   found_again(cluster[0]);
-  // The restored group gives the ID of the survivor's session to this one.
+  // This session is opened at the index that is the ID of the survivor's.
   cluster.pass(seconds(1));
   const Index opened = must(cluster[0].forward({}, OpenSession{})).index;
-  REQUIRE(opened + 1 == first_command);
+  REQUIRE(cluster[0].replica({})->status().copy().applied + 1 == first_command);
   for (const std::uint64_t sequence : {1U, 2U})
     must(cluster[0].forward(
         {}, SessionCommand{SessionId{opened.value}, sequence, 1, Bytes::copy_of("a")}));

@@ -29,7 +29,7 @@ struct Keeper {
 
   std::uint64_t local = 0;
   std::shared_ptr<ClusterClock> shown = std::make_shared<ClusterClock>([this] { return local; });
-  runtime::GroupClock clock{shown};
+  runtime::GroupClock clock{shown, 1};
 };
 
 }  // namespace
@@ -46,7 +46,7 @@ TEST_CASE("A new stamp leaves the rest of a request as it is", "[sessions][T1]")
 TEST_CASE("A stamp sets a faster follower back, unless groups share its clock", "[sessions][T1]") {
   Keeper follower;
   const bool is_shared = GENERATE(false, true);
-  const auto other = is_shared ? std::make_unique<runtime::GroupClock>(follower.shown) : nullptr;
+  const auto other = is_shared ? std::make_unique<runtime::GroupClock>(follower.shown, 2) : nullptr;
   follower.append(at(2, 5), stamped(1'000));
   follower.local += 1'100;
 

@@ -17,7 +17,7 @@ namespace {
 class Log {
  public:
   SessionId open(const SessionOptions& options = {}) {
-    const auto answer = decode_session_answer(table_.open(++last_, options));
+    const auto answer = decode_session_answer(table_.open(++last_, {options}));
     REQUIRE(answer);
     CHECK(answer->status == SessionStatus::opened);
     CHECK(answer->index == last_);

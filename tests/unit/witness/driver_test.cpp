@@ -248,4 +248,26 @@ TEST_CASE("A write that has queued up behind a slow one counts as the second", "
   CHECK(group.successors().size() == 1);
 }
 
+TEST_CASE("An empty witness elects a founder, but no member that may lack writes", "[witness]") {
+  DriverGroup group({.tune = [](driver::DriverOptions& options) { options.raft.pre_vote = true; },
+                     .founders = Shape().founders()});
+  const auto without = [&](NodeId absent) {
+    group.is_lost = [absent](const Envelope& each) {
+      return each.from == absent || each.to == absent;
+    };
+  };
+  // For member 1, a witness that has never run looks just as one that has lost its directory.
+  const bool has_run = GENERATE(false, true);
+  without(NodeId{has_run ? 3U : 2U});
+  group.elect(has_run ? 2 : 1);
+  without(NodeId{2});
+
+  group.tick_all(10 * kTimeout);
+
+  CHECK(group.node(1).leads() == !has_run);
+  group.is_lost = [](const Envelope&) { return false; };
+  group.tick_all(10 * kTimeout);
+  CHECK(group.node(3).soft_state().leader);
+}
+
 }  // namespace raftkit::test::witness::driver_test

@@ -1,0 +1,156 @@
+// Placed hosts whose program or machine would give the data another meaning, or put them at risk.
+#include "unit/placement/counting.hpp"
+
+namespace raftkit::test::meaning {
+
+namespace {
+
+VirtualHost& restart(VirtualCluster& cluster, std::size_t host, std::uint64_t groups) {
+  cluster[host].stop();
+  cluster.placement.value().groups = groups;
+  return cluster[host].start();
+}
+
+void require_refusal(VirtualHost& host, std::string_view reason) {
+  CHECK(error_of(host.propose({}, "a")) == Errc::invalid_option);
+  CHECK(error_of(host.query({})) == Errc::invalid_option);
+  CHECK(host.says(reason));
+  CHECK(host.log->has("groups_differ"));
+  CHECK(host.manager().find({}) == nullptr);
+}
+
+}  // namespace
+
+TEST_CASE("A host with another number of groups serves nothing, and changes nothing") {
+  VirtualCluster cluster(3, kGroups);
+  cluster.found();
+  const bool is_higher = GENERATE(false, true);
+  // A host that has just been upgraded has no record of its own.
+  if (GENERATE(false, true)) cluster[2].accepted_range.reset();
+
+  require_refusal(restart(cluster, 2, is_higher ? 2 * kGroups : kGroups - 1),
+                  is_higher ? "group 4 does not exist" : "group 3 is left out");
+
+  count_to(cluster[0], 2);
+  CHECK(cluster[0].status().groups.size() == kGroups);
+  count_to(restart(cluster, 2, kGroups), 3);
+}
+
+TEST_CASE("A new host with fewer groups serves nothing") {
+  VirtualCluster cluster(3, kGroups);
+  cluster.found();
+  cluster.placement.value().groups = 2;
+
+  require_refusal(cluster[3].start(), "Start it with groups = 4");
+}
+
+TEST_CASE("A deployment with more groups can be rolled back until it has reached all hosts") {
+  VirtualCluster cluster(3, kGroups);
+  cluster.found();
+  require_refusal(restart(cluster, 0, kGroups + 1), "add_groups()");
+
+  must(cluster[0].change({.added = {{GroupId{kGroups}, {}}}}));
+
+  CHECK(cluster[0].ask(GroupId{kGroups}) == "1");
+  cluster.settle();
+  count_to(restart(cluster, 0, kGroups), 2);
+  for (int each = 0; each < 3; ++each)
+    count_to(restart(cluster, static_cast<std::size_t>(each), kGroups + 1), 3 + each);
+  cluster.pass(seconds(10));
+  require_refusal(restart(cluster, 1, kGroups), "group 4 is left out");
+  must(cluster[0].change({.removed = {GroupId{kGroups}}}));
+  cluster.pass(seconds(5));
+  count_to(cluster[1], 6);
+}
+
+TEST_CASE("Without any list of hosts, a host serves only with the range that it has had") {
+  VirtualCluster cluster(1, kGroups);
+  cluster.placement.value().replicas = 1;
+  cluster.found();
+  must(cluster[0].erase_replica(kHostListGroup));
+
+  CHECK(error_of(restart(cluster, 0, 2).query({})) == Errc::no_leader);
+
+  count_to(restart(cluster, 0, kGroups), 2);
+}
+
+TEST_CASE("A host that differs in its sessions applies nothing, as a member and as a newcomer") {
+  VirtualCluster cluster(3, kGroups);
+  cluster.has_sessions = GENERATE(false, true);
+  cluster.found();
+  const bool is_newcomer = GENERATE(false, true);
+  VirtualHost& host = cluster[is_newcomer ? 3 : 2];
+  if (host.is_up()) host.stop();
+  cluster.has_sessions = !cluster.has_sessions;
+
+  host.start();
+
+  if (is_newcomer) must(cluster[0].change(retiring(cluster[2])));
+  cluster.await([&] { return !host.manager().status().failed.empty(); });
+  CHECK_THAT(host.manager().status().failed.front().error.message(),
+             Catch::Contains(cluster.has_sessions ? "written without" : "written with sessions"));
+  count_to(host, 2);
+  host.stop();
+  cluster.has_sessions = !cluster.has_sessions;
+  await_copies(cluster, host.start(), 2);
+}
+
+TEST_CASE("A recovery expires the sessions that it has lost, and keeps the others") {
+  VirtualCluster cluster(1);
+  cluster.placement.value().replicas = 1;
+  cluster.found("");
+  VirtualHost& host = cluster[0];
+  const auto open = [&] { return SessionId{must(host.forward({}, OpenSession{})).index.value}; };
+  const auto send = [&](SessionId id, std::uint64_t sequence) {
+    return error_of(host.forward({}, SessionCommand{id, sequence, 1, Bytes::copy_of("a")}));
+  };
+  const SessionId kept = open();
+  host.stop();
+  const VirtualHost::Image backup = host.image();
+  std::vector<SessionId> lost;
+
+  for (std::uint64_t history = 0; history < 3; ++history) {
+    host.restore(backup);
+    host.start();
+    if (history > 0) must(host.start_replica({}, {.force_new_group = true}));
+    std::vector<SessionId> own(5);
+    std::ranges::generate(own, open);
+
+    CHECK((own.front().value < 100) == (history == 0));
+    for (const SessionId each : lost)
+      CHECK(send(each, 1) == Errc::session_expired);
+    CHECK_FALSE(send(kept, 1));
+    host.replica({})->borrow()->async_snapshot([](error_code, Index) {});
+    cluster.pass(seconds(1));
+    host.stop();
+    host.start();
+    CHECK_FALSE(send(own.front(), 1));
+    lost.insert(lost.end(), own.begin(), own.end());
+    host.stop();
+  }
+}
+
+TEST_CASE("Replicas avoid each other's machine, unless there is only one") {
+  const std::string machines = GENERATE("aaabcd", "aaabc", "aaaaa");
+  VirtualCluster cluster(3, 12);
+  for (std::size_t each = 0; each < machines.size(); ++each)
+    cluster[each].kernel = machines.substr(each, 1);
+  cluster.found();
+
+  for (std::size_t each = 3; each < machines.size(); ++each)
+    cluster[each].start();
+  cluster.pass(seconds(20));
+  cluster.settle();
+
+  for (const auto& [id, group] : cluster[0].placement().list()->groups) {
+    std::set<char> used;
+    for (const NodeId host : group.hosts)
+      used.insert(machines.at(host.value - 1));
+    CHECK(used.size() == (machines == "aaaaa" ? 1 : group.hosts.size()));
+    CHECK(group.hosts.size() == (machines == "aaaaa" && id == kHostListGroup ? 5 : 3));
+  }
+  for (const ClusterStatus::Host& each : cluster[0].status().hosts)
+    CHECK(each.replicas >= 4);
+}
+
+}  // namespace raftkit::test::meaning
