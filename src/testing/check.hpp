@@ -1,6 +1,7 @@
 // How a checker says that something is wrong.
 #pragma once
 
+#include <cstdint>
 #include <stdexcept>
 #include <string>
 
@@ -49,6 +50,11 @@ void require(bool condition, const Parts&... parts) {
 template <class... Parts>
 void require_convergence(bool condition, const Parts&... parts) {
   if (!condition) throw NoConvergence(message_from(parts...));
+}
+
+/// Returns whether missed budgets fail a run of many seeds.
+[[nodiscard]] constexpr bool are_too_many_misses(std::uint64_t seeds, std::uint64_t with_misses) {
+  return seeds >= 400 && 100 * with_misses > seeds;
 }
 
 }  // namespace raftkit::testing

@@ -100,6 +100,7 @@
 #include "raftkit/testing/scenario.hpp"
 
 #include "base/random.hpp"
+#include "testing/check.hpp"
 #include "testing/history/history_page.hpp"
 #include "testing/simulation/fault_kinds.hpp"
 
@@ -462,6 +463,13 @@ testing::SimulationOptions options_of_one(const Arguments& arguments) {
   return options;
 }
 
+/// A plan that expects its faults pins one situation, which must also keep the budgets.
+std::optional<std::string> unmet(const testing::SimScenario& plan,
+                                 const testing::SimulationReport& report) {
+  if (plan.expected_faults && !report.missed_budgets.empty()) return report.missed_budgets.front();
+  return plan.unmet(report);
+}
+
 int run_one(const Arguments& arguments) {
   auto options = options_of_one(arguments);
   Output history(arguments.history);
@@ -488,7 +496,7 @@ int run_one(const Arguments& arguments) {
   for (const std::string& each : report.missed_budgets)
     std::cout << "missed budget: " << each << '\n';
   if (!report.failure && !arguments.plan.empty() && !arguments.until_event)
-    report.failure = read_plan(arguments.plan).unmet(report);
+    report.failure = unmet(read_plan(arguments.plan), report);
   if (!report.failure) {
     std::cout << (arguments.until_event ? "stopped before the end\n" : "passed\n");
     return 0;
@@ -624,8 +632,7 @@ class Summary {
     marks_.print_summary();
     std::cout << "traces " << std::hex << traces_ << std::dec << '\n';
     std::cout << seeds_ - failed_ << " seeds passed, " << failed_ << " failed\n";
-    constexpr std::uint64_t fewest_seeds = 400;
-    const bool are_too_many = seeds_ >= fewest_seeds && 100 * over_budget_ > seeds_;
+    const bool are_too_many = testing::are_too_many_misses(seeds_, over_budget_);
     std::cout << (are_too_many ? "FAILED: " : "") << over_budget_ << " of " << seeds_
               << " seeds missed a budget" << (are_too_many ? ", which is more than 1 %\n" : "\n");
     return failed_ == 0 && !are_too_many ? 0 : 1;

@@ -100,13 +100,15 @@ void note_damage(SimGroup& group) {
   group.disturb();
 }
 
-bool is_beyond_repair(const SimGroup& group) {
+bool is_beyond_repair(SimWorld& world, const SimGroup& group) {
   std::vector<SimReplica*> damaged = group.members();
   // A newcomer that lags has nothing to give, and only a working leader could invite it.
   std::erase_if(damaged, [&](const SimReplica* each) {
     if (each->is_up() || group.membership().is_voter(each->id())) return false;
-    return each->host().log().member_of(group.id) != each->id() || log_of(each).empty() ||
-           log_of(each).back().id.index < group.checks.oracle().last_chosen();
+    return world.marks.excuses(
+        each->host().log().member_of(group.id) != each->id() || log_of(each).empty() ||
+            log_of(each).back().id.index < group.checks.oracle().last_chosen(),
+        "excuse: a lagging newcomer is down");
   });
   if (!std::ranges::all_of(damaged, &SimReplica::is_up)) return false;
   std::erase_if(damaged,

@@ -12,7 +12,7 @@ namespace raftkit::testing {
 void note_damage(SimGroup& group);
 
 /// Returns whether some members are damaged, and no member has what any of them needs.
-[[nodiscard]] bool is_beyond_repair(const SimGroup& group);
+[[nodiscard]] bool is_beyond_repair(SimWorld& world, const SimGroup& group);
 
 /// Requires that the members which have stopped serving say why.
 void require_refusals(SimWorld& world, SimGroup& group);

@@ -247,7 +247,10 @@ void SimHost::end_process() {
 
 void SimHost::require_disk_fault(const Error& error, Stage stage) {
   if (world_.images != nullptr && SimImages::is_verdict(error)) return;
-  if (stage == Stage::starting && error.message().ends_with(ListMachine::kInjectedFault)) return;
+  if (world_.marks.excuses(
+          stage == Stage::starting && error.message().ends_with(ListMachine::kInjectedFault),
+          "excuse: an injected fault ends a start"))
+    return;
   const auto is_last_copy = [this](const auto& each) {
     const SimGroup& group = each.second->group();
     const ClusterOracle& oracle = group.checks.oracle();

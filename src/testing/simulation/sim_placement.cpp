@@ -239,6 +239,10 @@ void SimPlacement::check_move(SimGroup& group, SimHost& target) {
   group.disturb();
   disks_.check_move(group, target);
   world_.marks.hit("placement: a move has its cause checked");
+  require(may_move_ || !is_paused_ || !paused_at_,
+          "caution: a replica of group ",
+          group.id.value,
+          " begins to move during a pause");
   world_.expect(
       may_move_, "caution: a replica of group ", group.id.value, " moves without a cause");
   const auto is_moving = [](const auto& each) {
@@ -323,8 +327,9 @@ void SimPlacement::require_service() {
       return other.second->is_responsive() &&
              std::ranges::count(other.second->placement().status().hosts, host.id(), id_of) > 0;
     };
-    if (!host.is_responsive() || group.id == kHostListGroup || group.leader() == nullptr ||
+    if (!host.is_responsive() || group.id == kHostListGroup ||
         !core::is_quorum(group.membership(), runs) ||
+        world_.marks.excuses(group.leader() == nullptr, "excuse: a called group has no leader") ||
         world_.marks.excuses(std::ranges::none_of(world_.hosts, lists_it),
                              "excuse: no host lists the caller"))
       return true;
@@ -340,14 +345,18 @@ void SimPlacement::require_service() {
         group.id, command, {world_.settings.session}, {done, host.placement().executor()});
     return false;
   };
-  world_.await(seconds(45), "a host does not serve a group that has a quorum", [&] {
+  const auto are_all_served = [&] {
     bool is_done = true;
     for (const auto& [id, host] : world_.hosts) {
       for (const auto& [group_id, group] : world_.groups)
         is_done = is_served(*host, group) && is_done;
     }
     return is_done;
-  });
+  };
+  world_.await(kLongestCall,
+               "a host does not serve a group that has a quorum",
+               are_all_served,
+               kLongestCall);
 }
 
 // --- the result

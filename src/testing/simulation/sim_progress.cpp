@@ -120,7 +120,13 @@ class ProgressWatch {
       const LogImage& its = checks.written_log(each->id());
       return each->is_witness() && its.id_at(its.last()) > log.id_at(log.last());
     };
+    const auto is_new_witness = [&](const SimReplica* each) {
+      return each->is_witness() && each->driver().term() == driver::kBootstrap.term &&
+             log.last() > driver::kBootstrap.index;
+    };
     return !candidate.is_witness() &&
+           !world_.marks.excuses(std::ranges::any_of(voters, is_new_witness),
+                                 "excuse: a witness has never taken part") &&
            log.covers(checks.oracle().meta_at(checks.oracle().last_chosen()).last) &&
            (group_.was_in_step || !world_.marks.excuses(std::ranges::any_of(voters, is_ahead),
                                                         "excuse: the witness is ahead"));

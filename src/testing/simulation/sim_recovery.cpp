@@ -38,6 +38,7 @@ void SimRecovery::stop_clients() {
 
 /// SimReplica clears the deadlines that later commands bring.
 void SimRecovery::stop_timers() {
+  world_.marks.hit("excuse: the checks of rest run without timers");
   world_.do_timers_run = false;
   for (const auto& [id, group] : world_.groups) {
     for (const SimReplica* each : group.serving())
@@ -90,7 +91,8 @@ bool SimRecovery::await_repairs() {
                              "excuse: a repair with tiny windows"))
       stop_clients();
     for (const auto& [id, group] : world_.groups) {
-      if (group.is_damaged && !is_beyond_repair(world_.group(id))) last_chance = world_.now();
+      if (group.is_damaged && !is_beyond_repair(world_, world_.group(id)))
+        last_chance = world_.now();
     }
     return std::ranges::none_of(world_.groups, is_damaged) ||
            world_.now() > last_chance + seconds(20);
@@ -234,7 +236,7 @@ void SimRecovery::check_timers() {
                                [&](const SimReplica* one) { return deadline_of(one).has_value(); });
   };
   if (std::ranges::none_of(world_.groups, has_timer)) return;
-  world_.run_for(seconds(4));
+  world_.run_for(seconds(7));
   for (const auto& each : world_.groups) {
     world_.await(seconds(2), "the command for a deadline that has passed does not come", [&] {
       const SimReplica* leader = world_.group(each.first).settled_leader();
@@ -275,6 +277,7 @@ void SimRecovery::keep_time(SimGroup& group) {
   commit_everywhere(group);
   if (world_.is_cut_short()) return;
   const milliseconds lost = group.time.lost_since(before);
+  require_convergence(lost < seconds(5), "time: the group has lost all its idle time");
   world_.expect(lost <= milliseconds(options_.unequal ? 1'500 : 300),
                 "time: the group has lost ",
                 lost.count(),

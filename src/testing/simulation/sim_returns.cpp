@@ -20,6 +20,29 @@ bool stores_groups(SimHost& host) {
                              [](GroupId group) { return group != kHostListGroup; });
 }
 
+/// Returns the present state of a replica as a seed, or nothing while it is applying.
+SeedFactory backup_of(const runtime::Group& replica) {
+  const driver::Driver& own = replica.replica().driver();
+  const SnapshotMeta& meta = own.dispatched();
+  if (own.applied_index() != meta.last.index) return {};
+  const auto source = replica.state_machine().capture(meta).value();
+  std::vector<std::byte> content;
+  std::array<std::byte, 4'096> piece{};
+  while (const std::size_t count = source->read(piece).value())
+    content.insert(
+        content.end(), piece.begin(), piece.begin() + static_cast<std::ptrdiff_t>(count));
+  const auto install = [content](StateMachine& machine,
+                                 const SnapshotMeta& at) -> Result<std::string> {
+    const auto sink = machine.restore(at);
+    auto done = sink ? (*sink)->write(content) : sink.error();
+    if (done) done = (*sink)->commit();
+    return done ? Result<std::string>("backup") : done.error();
+  };
+  return [seed = Seed{.install = install, .last = meta.last, .level = meta.membership->level}] {
+    return seed;
+  };
+}
+
 }  // namespace
 
 // --- what happens
@@ -44,6 +67,7 @@ void SimReturns::run() {
   constexpr std::array episodes = {&SimReturns::return_empty,
                                    &SimReturns::return_to_image,
                                    &SimReturns::return_after_recovery,
+                                   &SimReturns::restore_twice,
                                    &SimReturns::return_from_earlier_cluster};
   for (int each = 0; each < 2 && !world_.is_cut_short(); ++each) {
     (this->*episodes.at(world_.random.below(episodes.size())))();
@@ -162,6 +186,33 @@ void SimReturns::recover(const std::vector<SimHost*>& survivors, GroupId group) 
   world_.marks.hit_if(best == nullptr && group != kHostListGroup, "returns: after a restore");
   world_.marks.hit_if(best == nullptr && group == kHostListGroup, "returns: the list is restored");
   host.owner().order_start(group, std::move(options));
+}
+
+/// The hosts keep running, and so keep the sessions that they have opened in the earlier histories.
+void SimReturns::restore_twice() {
+  const GroupId group = known_.begin()->first;
+  SeedFactory backup;
+  await("a group has no state for a backup", [&] {
+    const SimReplica* leader = leader_of(group);
+    if (leader != nullptr) backup = backup_of(leader->running());
+    return backup != nullptr;
+  });
+  for (int each = 0; each < 2 && !world_.is_cut_short(); ++each) {
+    SimHost& host = *any_of(world_.random, hosts_);
+    world_.trace.note("restore", host.id());
+    if (const auto member = host.log().member_of(group)) {
+      erasable_.emplace(&host, ReplicaId{group, *member});
+      host.manager().order(group, {});
+    }
+    host.owner().order_start(group,
+                             {.founders = {host.describe(host.id())},
+                              .seed = backup,
+                              .generation = world_.random.next() | 1U});
+    known_.at(group) = std::make_shared<Known>();
+    world_.run_for(2 * kRound);
+    settle();
+  }
+  world_.marks.hit("returns: after two restores of one backup");
 }
 
 /// All hosts are wiped, and found a new cluster. One of them then gets its old disk back.

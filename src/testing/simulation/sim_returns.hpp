@@ -41,6 +41,7 @@ class SimReturns {
   void return_to_image();
   void return_after_recovery();
   void return_from_earlier_cluster();
+  void restore_twice();
   void remove_group();
   void recover(const std::vector<SimHost*>& survivors, GroupId group);
 

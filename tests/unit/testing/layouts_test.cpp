@@ -13,6 +13,7 @@
 #include "raftkit/testing/simulation.hpp"
 
 #include "support/machines.hpp"
+#include "testing/check.hpp"
 
 namespace raftkit::testing::layouts_test {
 namespace {
@@ -111,4 +112,10 @@ TEST_CASE("Layouts that cannot be simulated are refused", "[simulation]") {
 }
 
 }  // namespace
+TEST_CASE("Missed budgets fail only a long run in which more than 1 % of the seeds miss one") {
+  CHECK_FALSE(testing::are_too_many_misses(399, 399));
+  CHECK_FALSE(testing::are_too_many_misses(400, 4));
+  CHECK(testing::are_too_many_misses(400, 5));
+}
+
 }  // namespace raftkit::testing::layouts_test
