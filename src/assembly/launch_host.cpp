@@ -1,7 +1,6 @@
 #include "raftkit/launch_host.hpp"
 
 #include <algorithm>
-#include <fstream>
 
 #include "raftkit/shared_log.hpp"
 
@@ -10,6 +9,7 @@
 #include "assembly/first_start.hpp"
 #include "assembly/host_directory.hpp"
 #include "assembly/host_search.hpp"
+#include "assembly/own_system_posix.hpp"
 #include "assembly/placed_host.hpp"
 #include "assembly/startup.hpp"
 #include "base/no_throw.hpp"
@@ -200,8 +200,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     setup_.measure = assembly::measuring(disk_, options_.member);
     assembly::add_held_level(disk_, options_.member, setup_);
     assembly::add_accepted_range(disk_, options_.member, setup_);
-    // Containers share it, and clones of one image do not. Other systems lack the file.
-    if (given.machine.empty()) std::ifstream("/proc/sys/kernel/random/boot_id") >> setup_.kernel;
+    if (given.machine.empty()) setup_.kernel = assembly::boot_id();
     if (auto added = assembly::add_cluster_backup(disk_, options_.member, setup_); !added)
       return added;
     if (setup_.balances_leaders) host_options_.balance_leaders = false;

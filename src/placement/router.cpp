@@ -327,6 +327,7 @@ void Router::attempt_query(GroupCall call, Deadlines deadlines, Answer done) {
           attempt_query(call, deadlines, std::move(done));
         });
       };
+  if (host == NodeId{0}) return answered({Errc::no_leader});
   if (host == site_.id())
     return local_.query({call.group, demand}, call.payload, std::move(answered));
   ask(host, call, std::max(deadlines.answer, site_.now()) - site_.now(), std::move(answered));

@@ -346,12 +346,13 @@
 # --- Unsafe
 
 # Start a new single-member cluster from this member's data. Use this to recover when a majority of
-# the members is permanently lost. Remove the option before the next start. See runbooks.md.
+# the members is permanently lost. It serves once, and then needs a start without it. See
+# runbooks.md.
 #force-new-cluster: false
 
 # Take part in the cluster although an earlier run has stopped with a verdict, for example because
 # this member seemed to have lost data. If the verdict was right, acknowledged writes can be lost.
-# Remove the option before the next start.
+# It serves once, and then needs a start without it.
 #withdraw-verdict: false
 
 # Do not sync writes to disk (no fsync). Writes are faster, but a power failure can lose

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/verdict.hpp"
+#include "driver/peers/era.hpp"
 #include "driver/repair/log_repair.hpp"
 #include "testing/check.hpp"
 
@@ -104,6 +105,9 @@ void SimChecks::started(NodeId id, const driver::Recovered& recovered) {
   ++node.life;
   node.leads = Term{0};
   const HardState& hard = recovered.initial.hard_state;
+  // The founder of a restored group with sessions begins in such a term.
+  if (node.life == 1 && hard.term == driver::renewed(node.durable.hard.term))
+    node.durable.hard.term = node.written.hard.term = hard.term;
   require(hard.term == node.durable.hard.term && hard.voted_for == node.durable.hard.voted_for,
           "durability: node ",
           id,

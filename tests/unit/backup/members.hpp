@@ -133,11 +133,12 @@ class Members : public test::LaunchedMembers {
         [&](auto handler) { node(0).async_change_membership(change, handler); });
   }
 
-  Result<BackupInfo> back_up(std::size_t self, storage::Disk& to) {
+  Result<BackupInfo> back_up(std::size_t self, storage::Disk& to, bool may_be_stale = false) {
     std::promise<Result<BackupInfo>> done;
-    const auto task = async_backup(node(self), "backup", {&to}, [&](Result<BackupInfo> written) {
-      done.set_value(std::move(written));
-    });
+    const auto task = async_backup(
+        node(self), "backup", {&to, {}, may_be_stale}, [&](Result<BackupInfo> written) {
+          done.set_value(std::move(written));
+        });
     return test::get(done.get_future());
   }
 

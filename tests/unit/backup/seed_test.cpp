@@ -340,7 +340,7 @@ TEST_CASE("A member that has applied nothing writes no backup", "[backup]") {
   Members members(3, StateMachineKind::in_memory);
   REQUIRE(outcome(members.start(0, members.options(0))) == "ok");
 
-  const auto written = members.back_up(0, members.disk(1));
+  const auto written = members.back_up(0, members.disk(1), true);
 
   REQUIRE_FALSE(written);
   CHECK(written.error() == Errc::unavailable);

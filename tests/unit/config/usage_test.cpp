@@ -18,8 +18,8 @@ TEST_CASE("Help refers to a page for operators only if the program has one", "[c
     return table.find("force-new-cluster")->option.help;
   };
 
-  CHECK(help("").ends_with("lost. Remove the option before the next start."));
-  CHECK(help("runbook.md").ends_with("before the next start. See runbook.md."));
+  CHECK(help("").ends_with("and then needs a start without it."));
+  CHECK(help("runbook.md").ends_with("a start without it. See runbook.md."));
 }
 
 TEST_CASE("Usage names every way to call the program", "[config]") {

@@ -218,11 +218,11 @@ TEST_CASE("An unfinished source or sink removes its files when it is destroyed")
 
 TEST_CASE("Opening the staging directory removes what a crash has left there") {
   MemoryDisk disk;
-  write_tree(disk, "/staging/1", sample_tree());
+  write_tree(disk, GENERATE("/home/staging/raftkit-staging-1", "/home/staging/1"), sample_tree());
 
-  REQUIRE(FileSnapshots::open(disk, "/staging"));
+  REQUIRE(FileSnapshots::open_directory(disk, "/home"));
 
-  CHECK(disk.list("/staging")->empty());
+  CHECK(disk.list("/home/staging")->empty());
 }
 
 TEST_CASE("The errors and exceptions of the callbacks become those of the source and the sink") {

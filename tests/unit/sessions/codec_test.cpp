@@ -151,7 +151,7 @@ TEST_CASE("What is no request is malformed, whatever it is", "[sessions]") {
 TEST_CASE("A request of a later release is no malformed one", "[sessions]") {
   base::ProtoWriter fields;
   fields.varint(1, 1);
-  for (const char version : {'\2', '\37'}) {
+  for (const char version : {'\3', '\37'}) {
     const auto read = decode_session_request(request_of(fields, version));
     REQUIRE_FALSE(read);
     CHECK(read.error() == Errc::not_supported);

@@ -242,7 +242,7 @@ TEST_CASE("The table of another snapshot, or no table, is refused", "[sessions]"
         "sessions: the session table is at index 9, but the snapshot is at index 8");
   CHECK(restore("key=value and so on").error().detail() ==
         "sessions: the snapshot does not begin with a table of sessions");
-  const auto newer = restore(TableBytes(2).head(8, 1'000, 0).bytes());
+  const auto newer = restore(TableBytes(3).head(8, 1'000, 0).bytes());
   REQUIRE_FALSE(newer);
   CHECK(newer.error() == Errc::not_supported);
   ProtoWriter head;

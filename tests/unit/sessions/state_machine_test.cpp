@@ -97,7 +97,7 @@ TEST_CASE("What is no request is answered so, and not applied", "[sessions]") {
 TEST_CASE("A request of a later release stops the member instead of dividing the cluster",
           "[sessions]") {
   SessionMember member;
-  CHECK_THROWS_WITH(member.apply_bytes({text("\xC1rs\x02whatever")}),
+  CHECK_THROWS_WITH(member.apply_bytes({text("\xC1rs\x03whatever")}),
                     Catch::Contains("newer version"));
 }
 

@@ -193,7 +193,7 @@ TEST_CASE("Records that are missing, changed or of a later release are not taken
 
   member.records() = all;
   CHECK(member.restart());
-  member.records()[time_key] = "\x08\x02";
+  member.records()[time_key] = "\x08\x03";
   CHECK(member.restart().error() == Errc::not_supported);
 }
 
