@@ -185,7 +185,7 @@ def majority_that_is_gone_for_good(cluster):
         cluster.kill(member)
     cluster.start_member(2, force_new_cluster="true")
     cluster.wait_until_healthy(2)
-    expect(cluster.log(2), "new_cluster_forced", "start it without --force-new-cluster the next time")
+    expect(cluster.log(2), "new_cluster_forced", "remove --force-new-cluster")
     put(cluster, 2, "alone")
     cluster.kill(2)
     cluster.start_member(2)

@@ -35,7 +35,7 @@ def bumped_revision_can_be_watched_and_saved(cluster: Cluster) -> None:
     restore(cluster, save(cluster))
     shown = json.loads(ctl(cluster, 0, "snapshot", "status", save(cluster), "-w", "json"))
     expect_equal("the revision of the second backup", shown["revision"], BUMP + 2)
-    member = restore(cluster, save(cluster))
+    member = restore(cluster, save(cluster), "--bump-revision=0")
     member.must("kv/put", key=b"key")
     expect_equal("the event's parts", set(first_event(cluster, BUMP + 2)), {"kv", "prev_kv"})
     member.compact()

@@ -245,7 +245,7 @@ def founders_with_different_snapshots_refuse_each_other(site: Site) -> None:
         paths.append(site.save(value.decode()))
     backups.replace(cluster, site.kvstore, 3)
     for member, (tool, path) in enumerate([(etcd_tool(), paths[0]), (site.kvstore, paths[0]), (site.kvstore, paths[1])]):
-        succeeded(restore_member(cluster, member, tool, path))
+        succeeded(restore_member(cluster, member, tool, path, *(["--bump-revision=0"] if tool == site.kvstore else [])))
         cluster.start_member(member)
     for member in (0, 1):
         site.wait_until_serving(member)

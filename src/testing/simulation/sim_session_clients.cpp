@@ -1,6 +1,7 @@
 // Clients with sessions: they propose a command again, through whomever, until it is answered.
 #include <utility>
 
+#include "sessions/encoding.hpp"
 #include "testing/check.hpp"
 #include "testing/simulation/sim_clients.hpp"
 
@@ -51,7 +52,9 @@ void SimClients::open_session(std::uint64_t id, SimReplica& node) {
                  if (pending == pending_.end() || pending->second.attempts != number) return;
                  if (code) return attempt_later(id, milliseconds(10), milliseconds(500));
                  const SessionAnswer answer = decode(proposed);
-                 require(answer.status == SessionStatus::opened && answer.index == proposed.index,
+                 require(answer.status == SessionStatus::opened &&
+                             (answer.index == proposed.index ||
+                              sessions::is_drawn(SessionId{answer.index.value})),
                          "sessions: no session was opened at ",
                          proposed.index);
                  sessions_[pending->second.client] = {SessionId{answer.index.value}};
