@@ -92,6 +92,8 @@ struct MemberOptions {
   /// The certificate for the https URLs among `listen_status_urls`. With a trusted CA, clients need
   /// a certificate too.
   TlsOptions status_tls = {};
+  /// What complete() has put into `initial_cluster`, because that was not given.
+  std::string implied_cluster = {};
 
   /// Whole heartbeat intervals in an election timeout, at least 5 if validate() agrees.
   [[nodiscard]] std::uint64_t election_timeout_ticks() const {

@@ -48,17 +48,22 @@ struct PlacementOptions {
   /// is more.
   std::uint32_t max_disk_use = 85;
   /// Peer URLs, separated by commas, at which hosts of the cluster can be found. A name may stand
-  /// for all of them. A new host that --initial-cluster does not name joins through these URLs, so
-  /// all hosts can have one command line. Any host looks there while it is out of touch.
+  /// for all of them. A new host joins the cluster that answers there, so all hosts can have one
+  /// command line. If none answers, only a host that --initial-cluster names founds one. Any host
+  /// looks there while it is out of touch.
   std::string find_hosts = {};
+  /// The name of the service. A new host joins only a cluster with the same name. If it is empty,
+  /// the name of the program's file counts.
+  std::string program_name = {};
 
   /// Checks the options, and changes none.
   ///
   /// Errors:
   /// - invalid_option: The message names the field, its value and the bound.
   [[nodiscard]] Result<void> validate() const;
-  /// Adds --zone, --machine, --replace-after, --max-moves, --max-disk-use and --find-hosts to a
-  /// program's own table. The start_program() that takes HostLaunchOptions does that by itself.
+  /// Adds --zone, --machine, --replace-after, --max-moves, --max-disk-use, --find-hosts and
+  /// --program-name to a program's own table. The start_program() that takes HostLaunchOptions does
+  /// that by itself.
   void add_flags(config::OptionTable& table);
 };
 

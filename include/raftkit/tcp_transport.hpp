@@ -106,6 +106,9 @@ struct TcpTransportOptions {
   std::string admin_tool = {};
   /// Makes and accepts all connections, in place of `listen_urls`, `look_up` and `tls`.
   std::shared_ptr<Tunnel> tunnel = nullptr;
+  /// Returns the RemoteCluster::greeting of a host, which must be a valid value of an HTTP header.
+  /// It is called on the transport's executor, and may be empty. launch_host() sets it.
+  std::function<std::string()> greet = {};
 
   /// Errors: invalid_option, naming the field and the value.
   [[nodiscard]] Result<void> validate() const;
@@ -139,6 +142,8 @@ struct RemoteCluster {
   NodeId host = {};
   /// The peer URLs of that host.
   std::vector<std::string> host_urls = {};
+  /// What that host says about its cluster; see TcpTransportOptions::greet.
+  std::string greeting = {};
 
   /// Compares the clusters, whichever hosts have answered.
   friend bool operator==(const RemoteCluster& left, const RemoteCluster& right) {

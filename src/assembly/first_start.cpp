@@ -23,22 +23,6 @@ constexpr std::chrono::milliseconds kProbeTimeout{1000};
 constexpr std::chrono::seconds kJoinTimeout{10};  // as etcd
 constexpr std::chrono::seconds kCatchUpTime{3};
 constexpr std::chrono::milliseconds kCatchUpPause{100};
-constexpr std::chrono::seconds kDnsTime{30};  // as etcd
-
-/// Logs the name and pauses if one of `urls` has a name that is not in DNS. Returns whether it did.
-bool maybe_wait_for_dns(const std::vector<std::string>& urls, LogSink& log) {
-  for (const std::string& text : urls) {
-    const auto url = config::Url::parse(text);
-    if (!url || !addresses_of_host(url->host()).empty()) continue;
-    log.log(LogLevel::warn,
-            "name_unresolved",
-            "waiting for a name to appear in DNS, to join the cluster",
-            {{"name", url->host()}});
-    std::this_thread::sleep_for(std::chrono::seconds(1));
-    return true;
-  }
-  return false;
-}
 
 Result<Founding> founding_of(const config::MemberOptions& options) {
   const auto cluster = config::validate_bootstrap(options, addresses_of_host);
@@ -164,19 +148,6 @@ Result<JoinRequest> ask_initial_cluster(const config::MemberOptions& options,
   return JoinRequest{self, *std::move(known)};
 }
 
-/// The URLs at which a joining member looks for its cluster.
-std::vector<std::string> urls_to_ask(const config::MemberOptions& options) {
-  std::vector<std::string> urls = config::texts(options.initial_join);
-  if (!urls.empty()) return urls;
-  const auto described = config::validate_bootstrap(options, addresses_of_host);
-  if (!described) return urls;
-  for (const config::ClusterMember& member : described->members) {
-    if (member.name != options.name)
-      urls.insert(urls.end(), member.peer_urls.begin(), member.peer_urls.end());
-  }
-  return urls;
-}
-
 /// The URLs whose addresses decide which of the added members this one is.
 std::vector<std::string> urls_to_compare(const JoinRequest& request) {
   std::vector<std::string> urls;
@@ -216,6 +187,20 @@ Result<Admission> admission_of(const JoinRequest& request,
 }
 
 }  // namespace
+
+bool maybe_wait_for_dns(const std::vector<std::string>& urls, LogSink& log) {
+  for (const std::string& text : urls) {
+    const auto url = config::Url::parse(text);
+    if (!url || !addresses_of_host(url->host()).empty()) continue;
+    log.log(LogLevel::warn,
+            "name_unresolved",
+            "waiting for a name to appear in DNS, to join the cluster",
+            {{"name", url->host()}});
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+    return true;
+  }
+  return false;
+}
 
 bool is_joining(const config::MemberOptions& options) {
   return options.initial_cluster_state == config::ClusterState::existing ||
@@ -313,8 +298,22 @@ Result<Identity> plan_host(const config::MemberOptions& options,
       .cluster = *cluster, .member = draw_host_id(), .store = draw_store_id(), .is_host = true};
 }
 
-std::vector<std::string> urls_to_join(const config::MemberOptions& options) {
-  return is_joining(options) ? urls_to_ask(options) : std::vector<std::string>();
+bool is_cluster_implied(const config::MemberOptions& options) {
+  return options.initial_cluster == config::kDefaultInitialCluster ||
+         options.initial_cluster == options.implied_cluster;
+}
+
+std::vector<std::string> urls_to_ask(const config::MemberOptions& options) {
+  std::vector<std::string> urls = config::texts(options.initial_join);
+  if (!urls.empty() || is_cluster_implied(options)) return urls;
+  const auto described = config::make_initial_cluster(
+      options.initial_cluster, config::ClusterToken{options.initial_cluster_token});
+  if (!described) return urls;
+  for (const config::ClusterMember& member : described->members) {
+    if (member.name != options.name)
+      urls.insert(urls.end(), member.peer_urls.begin(), member.peer_urls.end());
+  }
+  return urls;
 }
 
 void await_own_names(const config::MemberOptions& options, LogSink& log) {

@@ -61,7 +61,14 @@ struct FirstStart {
 /// --initial-cluster because a name is not in DNS yet.
 void await_own_names(const config::MemberOptions& options, LogSink& log);
 
-/// Returns the URLs at which a joining host looks for its cluster, and none for a founder.
-[[nodiscard]] std::vector<std::string> urls_to_join(const config::MemberOptions& options);
+inline constexpr std::chrono::seconds kDnsTime{30};  // as etcd
+/// Logs the name and pauses if one of `urls` has a name that is not in DNS. Returns whether it did.
+bool maybe_wait_for_dns(const std::vector<std::string>& urls, LogSink& log);
+
+/// Returns whether the options name no cluster, so that they describe one of this member alone.
+[[nodiscard]] bool is_cluster_implied(const config::MemberOptions& options);
+
+/// Returns the URLs of --initial-join, or else those of the others in --initial-cluster.
+[[nodiscard]] std::vector<std::string> urls_to_ask(const config::MemberOptions& options);
 
 }  // namespace raftkit::assembly

@@ -113,7 +113,8 @@ Result<void> HostDirectory::check_log(const Identity& identity) const {
                directory + " is empty, but " + path("identity") + " says that it was in use");
 }
 
-Result<HostParts> HostDirectory::open(const Identity& identity) const {
+Result<void> HostDirectory::open_log() {
+  if (log_store_ != nullptr) return {};
   if (auto made = log_place_.make(disk_); !made) return made.error();
   LogSettings settings{
       log_place_.path(log_kind_), log_, options_.max_wals, launch_.log, launch_.segment_bytes};
@@ -126,11 +127,23 @@ Result<HostParts> HostDirectory::open(const Identity& identity) const {
   if (!log_store) return with_remedy(log_store.error(), kReplaceHost);
   if (dynamic_cast<SharedLog*>(log_store->get()) == nullptr)
     return Error(Errc::not_supported, "HostLaunchOptions::log does not implement SharedLog");
+  log_store_ = *std::move(log_store);
+  return {};
+}
+
+Result<bool> HostDirectory::is_blank() {
+  if (auto opened = open_log(); !opened) return std::move(opened).error();
+  const LogCatalog catalog = dynamic_cast<SharedLog&>(*log_store_).catalog();
+  return catalog.stored.empty() && catalog.erased.empty();
+}
+
+Result<HostParts> HostDirectory::open(const Identity& identity) {
+  if (auto opened = open_log(); !opened) return std::move(opened).error();
   Result<void> done;
   if (!identity.is_host) {
-    done = adopt(identity, **log_store);
+    done = adopt(identity, *log_store_);
   } else if (!disk_.exists(path("identity"))) {
-    done = initialise(identity, **log_store);
+    done = initialise(identity, *log_store_);
   }
   if (!done) return std::move(done).error();
   if (auto moved = move_into_group_zero(); !moved) return in_data_dir(moved.error());
@@ -139,7 +152,7 @@ Result<HostParts> HostDirectory::open(const Identity& identity) const {
                           : storage::open_file_group_stores(disk_, path("groups"));
   });
   if (!stores) return in_data_dir(stores.error());
-  return HostParts{.log = *std::move(log_store),
+  return HostParts{.log = std::move(log_store_),
                    .stores = *std::move(stores),
                    .transport = {},
                    .log_sink = log_};

@@ -33,9 +33,13 @@ class HostDirectory {
   /// Opens the log and the stores, after it has made the directory that of `identity`: it
   /// initialises an empty directory, and adopts that of a single member. The call can be repeated
   /// after a crash. Errors: corrupt_data · those of the log and of Disk.
-  [[nodiscard]] Result<HostParts> open(const Identity& identity) const;
+  [[nodiscard]] Result<HostParts> open(const Identity& identity);
+  /// Returns whether the host has never had a replica or a list of hosts. It opens the log, and has
+  /// the errors of open().
+  [[nodiscard]] Result<bool> is_blank();
 
  private:
+  [[nodiscard]] Result<void> open_log();
   [[nodiscard]] Result<void> check_log_kind() const;
   [[nodiscard]] Result<void> check_no_parts() const;
   [[nodiscard]] Result<void> check_log(const Identity& identity) const;
@@ -51,6 +55,7 @@ class HostDirectory {
   std::string member_;
   LogPlace log_place_;
   const LogKind& log_kind_;
+  std::unique_ptr<LogStorage> log_store_;
 };
 
 }  // namespace raftkit::assembly

@@ -1,6 +1,5 @@
 #include "assembly/host_search.hpp"
 
-#include <algorithm>
 #include <atomic>
 #include <thread>
 
@@ -14,12 +13,12 @@ namespace {
 /// Owner: the engine's strand. The thread has `found_` until it sets `is_done_`.
 class Search {
  public:
-  Search(std::vector<std::string> urls, PeerAccess peers, ClusterId cluster)
-      : urls_(std::move(urls)), peers_(std::move(peers)), cluster_(cluster) {}
+  Search(std::vector<std::string> urls, PeerAccess peers)
+      : urls_(std::move(urls)), peers_(std::move(peers)) {}
 
-  std::vector<PeerAddress> poll() {
+  std::vector<FoundHost> poll() {
     if (!is_done_) return {};
-    std::vector<PeerAddress> found = std::exchange(found_, {});
+    std::vector<FoundHost> found = std::exchange(found_, {});
     const auto now = std::chrono::steady_clock::now();
     if (now < next_at_) return found;
     next_at_ = now + std::chrono::seconds(2);
@@ -35,7 +34,7 @@ class Search {
  private:
   void run(const std::stop_token& stop) {
     static_cast<void>(base::no_throw(Errc::io_error, [&] {
-      found_ = hosts_of(cluster_, find_hosts(urls_, peers_, stop));
+      found_ = find_hosts(urls_, peers_, stop);
       return Result<void>();
     }));
     is_done_ = true;
@@ -43,9 +42,8 @@ class Search {
 
   const std::vector<std::string> urls_;
   const PeerAccess peers_;
-  const ClusterId cluster_;
   std::chrono::steady_clock::time_point next_at_;
-  std::vector<PeerAddress> found_;
+  std::vector<FoundHost> found_;
   std::atomic<bool> is_done_ = true;
   std::jthread thread_;
 };
@@ -67,25 +65,17 @@ std::vector<FoundHost> find_hosts(const std::vector<std::string>& urls,
       const auto known =
           fetch_members({&text, 1}, std::chrono::seconds(1), {}, look_up, peers.tls, peers.tunnel);
       if (!known || known->host == NodeId{0}) continue;
-      found.push_back({known->cluster, {known->host, known->host_urls}});
+      found.push_back({known->cluster,
+                       {known->host, known->host_urls},
+                       placement::Greeting::parse(known->greeting)});
       if (known->host_urls.empty()) found.back().address.peer_urls = {text};
     }
   }
   return found;
 }
 
-std::vector<PeerAddress> hosts_of(ClusterId cluster, const std::vector<FoundHost>& found) {
-  std::vector<PeerAddress> hosts;
-  for (const FoundHost& each : found) {
-    if (each.cluster == cluster &&
-        std::ranges::count(hosts, each.address.node, &PeerAddress::node) == 0)
-      hosts.push_back(each.address);
-  }
-  return hosts;
-}
-
-placement::FindHosts searching(std::vector<std::string> urls, PeerAccess peers, ClusterId cluster) {
-  const auto search = std::make_shared<Search>(std::move(urls), std::move(peers), cluster);
+placement::FindHosts searching(std::vector<std::string> urls, PeerAccess peers) {
+  const auto search = std::make_shared<Search>(std::move(urls), std::move(peers));
   return [search] { return search->poll(); };
 }
 

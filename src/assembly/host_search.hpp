@@ -8,21 +8,13 @@
 
 namespace raftkit::assembly {
 
-struct FoundHost {
-  ClusterId cluster;
-  PeerAddress address;  ///< with the host's own peer URLs
-};
+using placement::FoundHost;
 
 /// Asks each address of each URL, and blocks for up to a second for each.
 [[nodiscard]] std::vector<FoundHost> find_hosts(const std::vector<std::string>& urls,
                                                 const PeerAccess& peers,
                                                 const std::stop_token& stop = {});
-/// Returns the addresses of those that belong to `cluster`.
-[[nodiscard]] std::vector<PeerAddress> hosts_of(ClusterId cluster,
-                                                const std::vector<FoundHost>& found);
-/// Returns a function that does both on a thread of its own.
-[[nodiscard]] placement::FindHosts searching(std::vector<std::string> urls,
-                                             PeerAccess peers,
-                                             ClusterId cluster);
+/// Returns a function that does so on a thread of its own.
+[[nodiscard]] placement::FindHosts searching(std::vector<std::string> urls, PeerAccess peers);
 
 }  // namespace raftkit::assembly

@@ -186,6 +186,19 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
     };
   }
 
+  /// A member that names its peer URL but no cluster may be restarting in the wrong directory.
+  [[nodiscard]] Result<void> check_nobody_calls() const {
+    const config::MemberOptions& member = options_.member;
+    const std::vector usual{std::string(config::kDefaultPeerUrl)};
+    if (is_offline_ || !opens_peer_port_ || !assembly::is_cluster_implied(member) ||
+        (config::texts(member.listen_peer_urls) == usual &&
+         config::texts(member.initial_advertise_peer_urls) == usual))
+      return {};
+    const auto caller = listen_for_cluster();
+    if (!caller) return caller.error();
+    return *caller ? called_by(**caller) : Result<void>();
+  }
+
   Result<void> plan_first_start() {
     if (is_witness()) {
       if (auto checked = assembly::check_no_state(disk_, options_.member.data_dir); !checked)
@@ -193,6 +206,7 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
     }
     if (!is_offline_) assembly::await_own_names(options_.member, *options_.log_sink);
     const bool joins = assembly::is_joining(options_.member);
+    if (auto alone = joins ? Result<void>() : check_nobody_calls(); !alone) return alone;
     if (joins) log_ignored_seed("this member joins a running cluster, which sends it the data");
     auto plan = joins ? assembly::plan_to_join(options_.member,
                                                member_directory(),

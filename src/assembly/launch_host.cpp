@@ -1,6 +1,9 @@
 #include "raftkit/launch_host.hpp"
 
 #include <algorithm>
+#include <atomic>
+#include <iterator>
+#include <thread>
 
 #include "raftkit/shared_log.hpp"
 
@@ -89,7 +92,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     instance->founding_hosts_ = identity_->founders;
     runtime::GroupManager& manager = runtime::GroupManager::of(*instance->host_);
     if (options_.placement)
-      instance->placement_ = &placement::Placement::attach(manager, std::move(setup_));
+      *greeter_ = instance->placement_ = &placement::Placement::attach(manager, std::move(setup_));
     control::Target target = target_of(manager.engine(), host_options_.self);
     target.host = &manager;
     target.cluster = instance->placement_;
@@ -99,72 +102,149 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   }
 
  private:
-  assembly::HostDirectory directory() { return {disk_, options_}; }
+  /// It needs the completed options.
+  assembly::HostDirectory& directory() {
+    return directory_ ? *directory_ : directory_.emplace(disk_, options_);
+  }
 
   Result<void> check_placement() const {
     if (options_.state_machine) return options_.placement.value().validate();
     return Error(Errc::invalid_option, "HostLaunchOptions::placement needs `state_machine`");
   }
 
-  /// With --find-hosts, a host that --initial-cluster does not name joins.
+  /// With --find-hosts, only a host that --initial-cluster names may found.
   Result<void> choose_role() {
     config::MemberOptions& member = options_.member;
+    setup_.service = assembly::mark_of(disk_, options_);
+    greet_ = [greeter = greeter_] {
+      const placement::Placement* attached = *greeter;
+      return (attached == nullptr ? placement::Greeting{placement::Greeting::Stage::starting}
+                                  : attached->greeting())
+          .text();
+    };
+    addresses_ = assembly::urls_to_ask(member);
     const std::string& given = options_.placement.value().find_hosts;
-    if (given.empty()) return {};
-    const auto urls = config::parse_url_list(given);
-    if (!urls) return assembly::in_context("--find-hosts", urls.error());
-    search_urls_ = config::texts(*urls);
-    const auto founders = config::parse_initial_cluster(member.initial_cluster);
-    if (!founders) return assembly::in_context("--initial-cluster", founders.error());
-    const bool founds =
-        member.initial_cluster != config::kDefaultInitialCluster && founders->contains(member.name);
-    if (!founds && member.initial_join.empty()) member.initial_join = *urls;
+    if (!given.empty()) {
+      const auto urls = config::parse_url_list(given);
+      if (!urls) return assembly::in_context("--find-hosts", urls.error());
+      const auto founders = config::parse_initial_cluster(member.initial_cluster);
+      if (!founders) return assembly::in_context("--initial-cluster", founders.error());
+      const bool founds = !assembly::is_cluster_implied(member) && founders->contains(member.name);
+      if (!founds && member.initial_join.empty()) member.initial_join = *urls;
+    }
+    setup_.founds_alone = addresses_.empty() && !assembly::is_joining(member);
+    if (!given.empty())
+      std::ranges::copy(config::texts(config::parse_url_list(given).value()),
+                        std::back_inserter(addresses_));
     return {};
   }
 
-  /// Returns the cluster of the hosts that answer. The ordinary join says why none does.
+  [[nodiscard]] bool can_ask() const { return options_.placement && !options_.transport; }
+
+  /// Returns the cluster that an empty directory joins, or nothing if it founds one. The ordinary
+  /// join says why none answers.
   Result<std::optional<ClusterId>> find_cluster() {
-    if (options_.cluster || options_.transport || !options_.placement) return options_.cluster;
-    const std::vector<std::string> urls = assembly::urls_to_join(options_.member);
-    const auto found = assembly::find_hosts(urls, peers());
-    if (found.empty()) return std::optional<ClusterId>();
-    const ClusterId first = found.front().cluster;
-    for (const assembly::FoundHost& each : found) {
-      if (each.cluster == first) continue;
-      return Error(Errc::cluster_mismatch,
-                   "hosts of the clusters " + to_string(first) + " and " + to_string(each.cluster) +
-                       " answer at " + config::join(urls) + ": name only the hosts of one cluster");
+    if (options_.cluster || !can_ask()) return options_.cluster;
+    const bool may_found = !assembly::is_joining(options_.member);
+    const auto began = std::chrono::steady_clock::now();
+    const auto is_before = [began](auto time) {
+      return std::chrono::steady_clock::now() < began + time;
+    };
+    std::vector<assembly::FoundHost> found;
+    Result<std::optional<ClusterId>> cluster = std::optional<ClusterId>();
+    const auto is_open_after_asking = [&](const std::vector<std::string>& urls) {
+      found = assembly::find_hosts(urls, peers());
+      cluster = placement::Belonging::choose_cluster(found, setup_.service, may_found);
+      return cluster && !*cluster;
+    };
+    bool is_open = is_open_after_asking(addresses_);
+    // A lone founder that starts at the same time answers only when it has listened.
+    while (is_open && !may_found && is_before(4 * TcpTransportOptions().backoff_max)) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(100));
+      is_open = is_open_after_asking(addresses_);
     }
-    contacts_ = assembly::hosts_of(first, found);
-    return std::optional(first);
+    const bool listens = setup_.founds_alone && opens_peer_port_;
+    while (is_open && listens && is_before(assembly::kDnsTime) &&
+           assembly::maybe_wait_for_dns(addresses_, *options_.log_sink))
+      is_open = is_open_after_asking(addresses_);
+    if (is_open && listens) {
+      const auto caller = listen_for_cluster();
+      if (!caller) return caller.error();
+      setup_.has_listened = !*caller;
+      is_open_after_asking(*caller ? (*caller)->peer_urls : addresses_);
+      if (*caller && found.empty()) return called_by(**caller);
+    }
+    if (cluster && *cluster) setup_.contacts = placement::hosts_of(**cluster, found);
+    return cluster;
+  }
+
+  /// Returns whether the options of a founder now describe another founding than its first ones.
+  [[nodiscard]] bool has_other_plan(const assembly::Identity& stored) const {
+    const config::MemberOptions& member = options_.member;
+    if (stored.founders.empty()) return false;
+    if (assembly::is_joining(member)) return true;
+    const placement::ServiceMark proven =
+        assembly::proven_part(setup_.service, disk_, stored, member);
+    return !assembly::is_cluster_implied(member) &&
+           (proven.token == 0 ||
+            (setup_.service.backup != 0 && setup_.service.backup != proven.backup));
+  }
+
+  /// Until a host has had a list or a replica, its identity is only a guess.
+  Result<void> maybe_forget_identity() {
+    if (!identity_ || !identity_->is_host || !can_ask()) return {};
+    const auto is_blank = directory().is_blank();
+    if (!is_blank) return is_blank.error();
+    if (!*is_blank || !(has_other_plan(*identity_) ||
+                        placement::has_other_cluster(identity_->cluster,
+                                                     assembly::find_hosts(addresses_, peers()))))
+      return {};
+    identity_.reset();
+    return disk_.remove_file(path("identity"));
   }
 
   Result<void> find_identity() {
-    std::string& token = options_.member.initial_cluster_token;
-    const std::string given_token = token;
-    token += assembly::token_suffix(disk_, options_.member);
+    config::MemberOptions& member = options_.member;
+    const std::string given_token = member.initial_cluster_token;
+    member.initial_cluster_token += assembly::token_suffix(disk_, member);
     auto found = directory().examine();
     if (!found) return std::move(found).error();
     identity_ = *std::move(found);
+    if (auto kept = maybe_forget_identity(); !kept) return kept;
     is_new_ = !identity_;
-    if (is_new_) {
-      auto taken =
-          options_.placement ? assembly::take_cluster_backup(disk_, options_) : Result<void>();
-      if (!taken) return taken;
-      token = given_token + assembly::token_suffix(disk_, options_.member);
-      assembly::await_own_names(options_.member, *options_.log_sink);
-      const auto cluster = find_cluster();
-      if (!cluster) return cluster.error();
-      auto planned = assembly::plan_host(options_.member, peers(), *cluster, *options_.log_sink);
-      if (!planned) return std::move(planned).error();
-      identity_ = *std::move(planned);
-      return {};
-    }
+    if (is_new_) return plan_identity(given_token);
     log(LogLevel::info,
         "host_restart",
         "restarting a host from its data directory; the --initial options are ignored, except "
         "that --initial-advertise-peer-urls is announced to the other hosts");
+    log_ignored_backup(
+        "this host has data already, and it only finishes a restore that it has begun. To restore, "
+        "use an empty --data-dir");
     return {};
+  }
+
+  Result<void> plan_identity(const std::string& given_token) {
+    config::MemberOptions& member = options_.member;
+    assembly::await_own_names(member, *options_.log_sink);
+    const auto cluster = find_cluster();
+    if (!cluster) return cluster.error();
+    if (*cluster && !setup_.contacts.empty())
+      member.initial_cluster_state = config::ClusterState::existing;
+    if (assembly::is_joining(member))
+      log_ignored_backup("this host joins a running cluster, which sends it the data");
+    auto taken =
+        options_.placement ? assembly::take_cluster_backup(disk_, options_) : Result<void>();
+    if (!taken) return taken;
+    member.initial_cluster_token = given_token + assembly::token_suffix(disk_, member);
+    auto planned = assembly::plan_host(member, peers(), *cluster, *options_.log_sink);
+    if (!planned) return std::move(planned).error();
+    identity_ = *std::move(planned);
+    return {};
+  }
+
+  void log_ignored_backup(const std::string& why) const {
+    if (!options_.member.initial_backup.empty())
+      log(LogLevel::warn, "seed_ignored", "--initial-backup is ignored, because " + why);
   }
 
   Result<void> choose_settings() {
@@ -191,12 +271,13 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
 
   Result<void> plan_placement() {
     const PlacementOptions& given = options_.placement.value();
-    setup_ = {given,
-              given.founders.empty() ? identity_->founders : given.founders,
-              {},
-              {},
-              host_options_.balance_leaders && !host_options_.rank,
-              assembly::setting_aside(disk_, options_.member)};
+    setup_.options = given;
+    setup_.founding_hosts = given.founders.empty() ? identity_->founders : given.founders;
+    setup_.balances_leaders = host_options_.balance_leaders && !host_options_.rank;
+    setup_.set_aside = assembly::setting_aside(disk_, options_.member);
+    setup_.proven = assembly::proven_part(setup_.service, disk_, *identity_, options_.member);
+    if (auto added = assembly::add_identity_files(disk_, options_.member, setup_); !added)
+      return added;
     setup_.measure = assembly::measuring(disk_, options_.member);
     assembly::add_held_level(disk_, options_.member, setup_);
     assembly::add_accepted_range(disk_, options_.member, setup_);
@@ -204,7 +285,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     if (auto added = assembly::add_cluster_backup(disk_, options_.member, setup_); !added)
       return added;
     if (setup_.balances_leaders) host_options_.balance_leaders = false;
-    if (!options_.transport) plan_search();
+    if (auto planned = can_ask() ? plan_search() : Result<void>(); !planned) return planned;
     if (!is_new_ || !setup_.contacts.empty() || !setup_.founding_hosts.empty())
       return assembly::remember_contacts(disk_, options_.member, is_new_, setup_.contacts);
     return Error(Errc::peer_unreachable,
@@ -215,15 +296,18 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   }
 
   /// A host keeps looking whenever it is out of touch, because all addresses may have changed.
-  void plan_search() {
-    const std::vector<std::string> to_join = assembly::urls_to_join(options_.member);
-    setup_.contacts = std::move(contacts_);
-    if (setup_.contacts.empty() && (is_new_ || options_.tunnel != nullptr))
-      setup_.contacts =
-          assembly::hosts_of(identity_->cluster, assembly::find_hosts(to_join, peers()));
-    if (search_urls_.empty()) search_urls_ = to_join;
-    if (!search_urls_.empty() && options_.tunnel == nullptr)
-      setup_.find_hosts = assembly::searching(search_urls_, peers(), identity_->cluster);
+  Result<void> plan_search() {
+    if (setup_.contacts.empty() &&
+        (is_new_ ? assembly::is_joining(options_.member) : options_.tunnel != nullptr)) {
+      const auto found = assembly::find_hosts(addresses_, peers());
+      if (const auto fits = placement::Belonging::choose_cluster(found, setup_.service, false);
+          is_new_ && !fits)
+        return fits.error();
+      setup_.contacts = placement::hosts_of(identity_->cluster, found);
+    }
+    if (!addresses_.empty() && options_.tunnel == nullptr)
+      setup_.find_hosts = assembly::searching(addresses_, peers());
+    return {};
   }
 
   Result<void> review_withdrawal() {
@@ -292,8 +376,10 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   TransportFactory transport_;
   HostOptions host_options_;
   placement::Setup setup_;
-  std::vector<std::string> search_urls_;
-  std::vector<PeerAddress> contacts_;
+  std::vector<std::string> addresses_;  // all at which the options expect other hosts
+  std::optional<assembly::HostDirectory> directory_;
+  std::shared_ptr<std::atomic<const placement::Placement*>> greeter_ =
+      std::make_shared<std::atomic<const placement::Placement*>>();
 };
 
 GroupOptions HostInstance::group_options() const {

@@ -1,8 +1,10 @@
 // What only Linux tells about the machine and the process. Elsewhere the results are empty.
 #pragma once
 
+#include <filesystem>
 #include <fstream>
 #include <string>
+#include <system_error>
 
 namespace raftkit::assembly {
 
@@ -12,6 +14,11 @@ namespace raftkit::assembly {
   std::string id;
   std::ifstream("/proc/sys/kernel/random/boot_id") >> id;
   return id;
+}
+
+[[nodiscard]] inline std::string program_file_name() {
+  std::error_code unknown;
+  return std::filesystem::read_symlink("/proc/self/exe", unknown).filename();
 }
 
 }  // namespace raftkit::assembly

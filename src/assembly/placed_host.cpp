@@ -7,8 +7,10 @@
 
 #include "assembly/data_directory.hpp"
 #include "assembly/first_start.hpp"
+#include "assembly/own_system_posix.hpp"
 #include "base/no_throw.hpp"
 #include "base/records.hpp"
+#include "config/digest.hpp"
 #include "driver/recovery.hpp"
 #include "placement/cluster_backup.hpp"
 #include "storage/disk/path.hpp"
@@ -61,9 +63,15 @@ void PlacementOptions::add_flags(config::OptionTable& table) {
   table.add({.name = "find-hosts",
              .group = "Placement",
              .help = "Peer URLs at which hosts of the cluster can be found, such as a name for all "
-                     "of them. A new host that --initial-cluster does not name joins there.",
+                     "of them. A new host joins the cluster that answers there.",
              .is_replaceable = true},
             config::bind_plain(find_hosts));
+  table.add({.name = "program-name",
+             .group = "Placement",
+             .help = "Name of the service. A new host joins only a cluster with the same name.",
+             .default_text = "the name of the program's file",
+             .is_replaceable = true},
+            config::bind_plain(program_name));
 }
 
 namespace assembly {
@@ -72,6 +80,21 @@ namespace {
 
 std::string manifest_copy_in(const config::MemberOptions& member) {
   return member.data_dir + "/member/restored";
+}
+
+std::string clone_mark_in(const config::MemberOptions& member) {
+  return member.data_dir + "/member/clone";
+}
+
+std::uint64_t digest_of(const std::string& text) {
+  return config::digest_prefix(text).value() | 1U;
+}
+
+/// A backup that cannot be read equals no other.
+std::uint64_t digest_of_backup(storage::Disk& disk, const std::string& path) {
+  auto manifest = placement::Manifest::read(disk, path);
+  if (manifest) manifest->range.reset();
+  return digest_of(manifest ? manifest->text() : path);
 }
 
 Result<placement::Manifest> verified_manifest(storage::Disk& disk,
@@ -241,6 +264,55 @@ void add_accepted_range(storage::Disk& disk,
   placement::GroupRange range;
   if (text && std::istringstream(*text) >> range.first.value >> range.count)
     setup.accepted_range = range;
+}
+
+Result<void> add_identity_files(storage::Disk& disk,
+                                const config::MemberOptions& member,
+                                placement::Setup& setup) {
+  const std::string mark = clone_mark_in(member);
+  if (disk.exists(mark))
+    return Error(
+        Errc::duplicate_member,
+        "--data-dir " + member.data_dir +
+            " is a copy of the directory of a running host. Start with an empty one. If the "
+            "original is gone for good, remove " +
+            mark + " instead");
+  setup.mark_as_clone = [&disk, mark] {
+    static_cast<void>(base::no_throw(
+        Errc::io_error, [&] { return storage::write_file_atomically(disk, mark, {}); }));
+  };
+  const std::string path = member.data_dir + "/member/addresses";
+  setup.store_addresses = [&disk, path](const placement::HostList& addresses) {
+    return base::no_throw(Errc::io_error, [&] {
+      return storage::write_file_atomically(disk, path, base::encode_record(addresses).span());
+    });
+  };
+  // Without the file, the groups' own records serve until the list has come.
+  const auto text = storage::read_file(disk, path, std::size_t{16} << 20);
+  if (auto stored = base::decode_record<placement::HostList>(Bytes::copy_of(text ? *text : "")))
+    setup.addresses = *std::move(stored);
+  return {};
+}
+
+placement::ServiceMark mark_of(storage::Disk& disk, const HostLaunchOptions& options) {
+  const config::MemberOptions& member = options.member;
+  placement::ServiceMark mark{digest_of(member.initial_cluster_token),
+                              options.placement.value().program_name};
+  if (mark.program.empty()) mark.program = program_file_name();
+  if (!member.initial_backup.empty())
+    mark.backup = digest_of_backup(disk, member.initial_backup + placement::kManifestName);
+  return mark;
+}
+
+placement::ServiceMark proven_part(placement::ServiceMark mark,
+                                   storage::Disk& disk,
+                                   const Identity& identity,
+                                   const config::MemberOptions& member) {
+  const auto described = described_cluster(identity, member);
+  if (!described || described->id != identity.cluster) mark.token = 0;
+  const std::string copy = manifest_copy_in(member);
+  mark.backup = disk.exists(copy) ? digest_of_backup(disk, copy) : 0;
+  return mark;
 }
 
 std::string token_suffix(storage::Disk& disk, const config::MemberOptions& member) {

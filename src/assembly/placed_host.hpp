@@ -3,6 +3,7 @@
 
 #include "raftkit/launch_options.hpp"
 
+#include "assembly/identity.hpp"
 #include "placement/placement.hpp"
 
 namespace raftkit::assembly {
@@ -45,5 +46,19 @@ void add_held_level(storage::Disk& disk,
 void add_accepted_range(storage::Disk& disk,
                         const config::MemberOptions& member,
                         placement::Setup& setup);
+
+/// Does the same for the addresses of the other hosts, and for the mark of a clone. Errors:
+/// duplicate_member.
+[[nodiscard]] Result<void> add_identity_files(storage::Disk& disk,
+                                              const config::MemberOptions& member,
+                                              placement::Setup& setup);
+
+/// Returns what the options say about the service.
+[[nodiscard]] placement::ServiceMark mark_of(storage::Disk& disk, const HostLaunchOptions& options);
+/// Leaves out a token that does not yield the cluster's ID, and names the backup that was restored.
+[[nodiscard]] placement::ServiceMark proven_part(placement::ServiceMark mark,
+                                                 storage::Disk& disk,
+                                                 const Identity& identity,
+                                                 const config::MemberOptions& member);
 
 }  // namespace raftkit::assembly

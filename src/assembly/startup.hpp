@@ -22,7 +22,9 @@
 #include "assembly/identity.hpp"
 #include "assembly/listen_probe.hpp"
 #include "base/no_throw.hpp"
+#include "base/text/text.hpp"
 #include "control/control.hpp"
+#include "transport/tcp/first_caller.hpp"
 
 namespace raftkit::assembly {
 
@@ -111,6 +113,29 @@ class Startup {
 
   /// Returns a transport that carries everything that a node with the options `node` sends.
   [[nodiscard]] Result<TransportFactory> transport(const NodeOptions& node) const {
+    const TcpTransportOptions tcp = tcp_options(node);
+    if (auto valid = tcp.validate(); !valid) return std::move(valid).error();
+    return TransportFactory([tcp, sink = events_](boost::asio::any_io_executor strand) {
+      return make_tcp_transport(std::move(strand), tcp, sink);
+    });
+  }
+
+  /// A lone founder has nobody to ask whether its cluster exists, so it waits to be called.
+  [[nodiscard]] Result<std::optional<raftkit::transport::Hello>> listen_for_cluster() const {
+    log(LogLevel::info, "founder_listens", "listening for a cluster that knows this address");
+    return raftkit::transport::await_first_caller(tcp_options({}));
+  }
+
+  [[nodiscard]] Error called_by(const raftkit::transport::Hello& caller) const {
+    return {Errc::cluster_mismatch,
+            "--data-dir " + options_.member.data_dir + " is empty, but the cluster " +
+                to_string(caller.cluster) + " calls this address from " +
+                config::join(caller.peer_urls) +
+                ". Start with the data directory that belongs to that cluster, or join it with "
+                "--initial-join. To found a new cluster, stop that one first"};
+  }
+
+  [[nodiscard]] TcpTransportOptions tcp_options(const NodeOptions& node) const {
     constexpr std::size_t message_overhead = std::size_t{1} << 20;
     const config::MemberOptions& member = options_.member;
     TcpTransportOptions tcp;
@@ -129,10 +154,8 @@ class Startup {
     tcp.admin_tool = options_.admin_tool;
     tcp.announces_move = announces_move_;
     if (!options_.version_json.empty()) tcp.version_json = options_.version_json;
-    if (auto valid = tcp.validate(); !valid) return std::move(valid).error();
-    return TransportFactory([tcp, sink = events_](boost::asio::any_io_executor strand) {
-      return make_tcp_transport(std::move(strand), tcp, sink);
-    });
+    tcp.greet = greet_;
+    return tcp;
   }
 
   [[nodiscard]] control::Target target_of(runtime::Engine& engine, const Member& self) const {
@@ -162,6 +185,7 @@ class Startup {
   std::shared_ptr<control::Control> control_ = std::make_shared<control::Control>();
   bool is_new_ = false;  // the identity comes from the options, not from stored or seeded data
   bool announces_move_ = false;
+  std::function<std::string()> greet_;
   bool opens_peer_port_ = options_.tunnel == nullptr;
 
  private:

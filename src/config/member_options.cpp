@@ -336,7 +336,7 @@ std::vector<Notice> complete(MemberOptions& options) {
   // By value and not by whether it was set, as in etcd: the default of --initial-cluster holds for
   // the default name only.
   if (options.name != kDefaultName && options.initial_cluster == kDefaultInitialCluster)
-    options.initial_cluster = cluster_of_one(options);
+    options.initial_cluster = options.implied_cluster = cluster_of_one(options);
   return notices;
 }
 

@@ -41,9 +41,10 @@ constexpr auto kKinds = std::to_array<Kind>({
     {"disk_low", warning, "", "Free some disk space, or enlarge the disk."},
     {"log_held", warning, "", "Get that replica working again, so that it can take a snapshot."},
     {"certificate_expires", warning, "", "Replace the file. The member reads it again without a restart."},
+    {"host_cloned", warning, "", "Stop the copy, and start it with an empty data directory."},
 });
 // clang-format on
-static_assert(kKinds.size() == static_cast<std::size_t>(Code::certificate_expires) + 1);
+static_assert(kKinds.size() == static_cast<std::size_t>(Code::host_cloned) + 1);
 
 }  // namespace
 

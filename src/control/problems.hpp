@@ -52,6 +52,7 @@ enum class Code : std::uint8_t {
   disk_low,
   log_held,
   certificate_expires,
+  host_cloned,
 };
 
 struct Kind {

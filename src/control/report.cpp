@@ -136,6 +136,9 @@ HostReport report_of(runtime::Engine& engine,
          {},
          "Stop the hosts of the wrong cluster, and start them with empty data directories."});
   }
+  const hub::Links& links = engine.hub().links();
+  if (const auto& clone = links.clone(); clone && seconds_in(engine, links.now() - clone->at) < 600)
+    findings.push_back({Code::host_cloned, clone->refusal.error.message()});
   if (host != nullptr) add_host(report, *host);
   return report;
 }

@@ -43,6 +43,9 @@ struct DriverOptions {
   std::uint32_t newest_version = 0;  ///< CommandVersions::newest
   std::optional<std::uint32_t> held_level = {};
   std::optional<std::uint32_t> cluster_hold = {};  ///< the level that a placed cluster holds
+  /// A placed cluster's list has the hosts' addresses, so the group's own records may be out of
+  /// date.
+  bool may_share_urls = false;
   std::uint32_t digest_version = 0;
   std::uint32_t max_repairs = 0;
   std::uint32_t tick_milliseconds = 100;

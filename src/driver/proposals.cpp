@@ -158,8 +158,9 @@ void Proposals::submit(RawNode& node, const std::set<NodeId>& connected) {
       proposals.push_back(queued.proposal);
     const ForwardTag tag{limits_.incarnation, next_sequence_};
     // While a change was queued, another one may have taken its address.
-    const bool is_outdated = !is_forwarding && proposals[0].type == EntryType::membership &&
-                             is_overtaken_change(*node.status().membership, proposals);
+    const bool is_outdated =
+        !is_forwarding && proposals[0].type == EntryType::membership &&
+        is_overtaken_change(*node.status().membership, proposals, limits_.may_share_urls);
     const auto outcome =
         is_outdated ? Errc::already_exists : node.propose(std::move(proposals), tag);
     if (!outcome && is_final(outcome.error())) {

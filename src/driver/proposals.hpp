@@ -59,6 +59,7 @@ class Proposals {
     std::size_t batch_bytes = 0;      ///< per propose call
     std::uint32_t timeout_ticks = 0;  ///< until a proposal is answered one way or the other
     std::uint64_t incarnation = 0;    ///< of this node's process, part of forwarded proposals
+    bool may_share_urls = false;      ///< as in DriverOptions
   };
 
   explicit Proposals(Limits limits) : limits_(limits) {}

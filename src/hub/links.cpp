@@ -96,7 +96,9 @@ void Links::announce() {
   ports_.set_peers(std::move(peers));
 }
 
-PeerAddress Links::address_of(NodeId host, const Link& link) {
+PeerAddress Links::address_of(NodeId host, const Link& link) const {
+  if (const auto listed = listed_.find(host); listed != listed_.end())
+    return {host, listed->second};
   PeerAddress peer{host};
   for (const auto& [url, count] : link.urls)
     peer.peer_urls.push_back(url);
@@ -107,6 +109,10 @@ PeerAddress Links::address_of(NodeId host, const Link& link) {
 // --- inputs
 
 void Links::on_report(const PeerReport& report) {
+  constexpr std::uint64_t repeated_within_milliseconds = 45'000;
+  if (report.state == PeerState::rejected && report.by == PeerReport::By::us &&
+      (report.error == Errc::cluster_mismatch || report.error == Errc::member_mismatch))
+    misdirected_until_ = now_ + repeated_within_milliseconds / options_.tick_milliseconds;
   const auto at = links_.find(report.peer);
   if (at == links_.end()) return;
   Link& link = at->second;
@@ -128,6 +134,8 @@ void Links::on_report(const PeerReport& report) {
       link.heard_since.reset();
       break;
     case PeerState::rejected:
+      if (report.error == Errc::duplicate_member) clone_ = {report, now_};
+      break;
     case PeerState::dropping:
       break;
   }

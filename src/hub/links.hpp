@@ -36,6 +36,10 @@ class Links {
   /// A group has a member on this host. Each call is undone by a release() with the same address.
   void use(const PeerAddress& host);
   void release(const PeerAddress& host);
+  /// These hosts are called only at these URLs, whatever the groups have recorded.
+  void set_listed(std::map<NodeId, std::vector<std::string>> urls) {
+    if (std::exchange(listed_, std::move(urls)) != listed_) is_announced_ = false;
+  }
   /// Keeps a host that has called, so that it can be answered although no group knows it.
   /// Errors: overloaded.
   [[nodiscard]] Result<void> note_caller(const Introduction& host);
@@ -86,6 +90,14 @@ class Links {
   [[nodiscard]] bool is_foreign(NodeId host) const { return foreign_.contains(host); }
   /// Returns a foreign host that has sent a beat within the last few election timeouts.
   [[nodiscard]] std::optional<PeerAddress> foreign_caller() const;
+  /// Returns whether a caller has lately taken this host for another one, or for another cluster's.
+  [[nodiscard]] bool is_mistaken_for_another() const { return now_ < misdirected_until_; }
+  struct Clone {
+    PeerReport refusal;  ///< `by` says whether it is this host or the peer that runs twice
+    std::uint64_t at = 0;
+  };
+  /// Returns the last refusal of a second process with one host's ID.
+  [[nodiscard]] const std::optional<Clone>& clone() const { return clone_; }
   [[nodiscard]] bool cannot_write(NodeId host) const;
   [[nodiscard]] bool knows_one_that_cannot_write() const;
   [[nodiscard]] bool says_cannot_write() const { return cannot_write_; }
@@ -132,7 +144,7 @@ class Links {
   void maybe_report_outage(NodeId host, Link& link);
   void set_ticket_of(NodeId host, std::uint64_t ticket);
   void keep(Link& link) const;
-  [[nodiscard]] static PeerAddress address_of(NodeId host, const Link& link);
+  [[nodiscard]] PeerAddress address_of(NodeId host, const Link& link) const;
   void send(NodeId host, Link& link);
 
   const HubOptions& options_;
@@ -142,6 +154,9 @@ class Links {
   /// Of links that have ended. The transport lingers, so a message from such a host can still
   /// renew the link, and the host then never introduces itself again.
   std::map<NodeId, std::vector<std::string>> former_urls_;
+  std::map<NodeId, std::vector<std::string>> listed_;
+  std::optional<Clone> clone_;
+  std::uint64_t misdirected_until_ = 0;
   std::uint64_t origin_ = 0;
   std::map<NodeId, std::uint64_t> foreign_;  // with the tick of the last beat
   SnapshotTickets tickets_{options_.max_snapshots};

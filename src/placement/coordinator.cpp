@@ -11,6 +11,7 @@ namespace {
 
 ListChange first_change(const Site& site, std::uint64_t new_origin) {
   ListChange first{{site.self()}};
+  first.service = site.setup().proven;
   first.origin = site.origin() != 0 ? site.origin() : new_origin;
   for (const Member& each : site.setup().founding_hosts)
     first.described.push_back({{.id = each.id, .peer_urls = each.peer_urls}});

@@ -67,6 +67,7 @@ void HostList::apply(const ListChange& change) {
   change_groups(*this, change);
   origin = change.origin.value_or(origin);
   barred_level = change.barred_level.value_or(barred_level);
+  service = change.service.value_or(service);
   if (change.range) range = change.range;
   is_paused = change.paused.value_or(is_paused);
   is_begun = change.begun.value_or(is_begun);

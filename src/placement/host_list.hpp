@@ -20,7 +20,7 @@ struct ListedHost {
   std::string machine = {};
   bool is_retired = false;
   bool is_dead = false;
-  bool is_founder = false;  ///< On an empty directory, its command line would found a cluster.
+  bool is_founder = false;  ///< On an empty directory, it would found a cluster without asking.
   std::string kernel = {};  ///< as in Setup
 
   static auto fields(auto& self) {
@@ -77,6 +77,17 @@ struct GroupRange {
   friend bool operator==(const GroupRange&, const GroupRange&) = default;
 };
 
+/// What tells the hosts of one service from those of another. 0 and an empty text stand for
+/// unknown.
+struct ServiceMark {
+  std::uint64_t token = 0;  ///< a digest of --initial-cluster-token
+  std::string program = {};
+  std::uint64_t backup = 0;  ///< a digest of the backup from which the cluster was restored
+
+  static auto fields(auto& self) { return std::tie(self.token, self.program, self.backup); }
+  friend bool operator==(const ServiceMark&, const ServiceMark&) = default;
+};
+
 /// A command for the list. Applying it twice does no harm.
 struct ListChange {
   std::vector<ListedHost> described = {};  ///< without an effect on is_retired and is_dead
@@ -92,6 +103,7 @@ struct ListChange {
   std::vector<GroupId> removed = {};  ///< without any effect unless the list has all of them
   std::optional<std::uint64_t> barred_level = {};
   std::optional<GroupRange> range = {};
+  std::optional<ServiceMark> service = {};
 
   static auto fields(auto& self) {
     return std::tie(self.described,
@@ -106,7 +118,8 @@ struct ListChange {
                     self.origin,
                     self.removed,
                     self.barred_level,
-                    self.range);
+                    self.range,
+                    self.service);
   }
 };
 
@@ -118,12 +131,13 @@ struct HostList {
   bool is_begun = false;  ///< It has the first groups, so a group that it lacks is a new one.
   std::size_t most_replicas = 0;      ///< the highest PlacementOptions::replicas of any coordinator
   std::vector<NodeId> departed = {};  ///< hosts that were forgotten while they were retired
-  /// Founders that were forgotten. All hosts keep calling them, so that one which starts on an
-  /// empty directory learns of the cluster.
+  /// Lone founders that were forgotten. Unless they have departed, all hosts keep calling them, so
+  /// that one which starts on an empty directory learns of the cluster.
   std::map<NodeId, Member> former_founders = {};
   std::uint64_t origin = 0;  ///< the cluster's random ID; 0 until all hosts run 0.7.0 or later
   std::uint64_t barred_level = 0;  ///< the first level above the one that is held; 0 without a hold
   std::optional<GroupRange> range = {};  ///< the last one that all hosts have had
+  ServiceMark service = {};
 
   void apply(const ListChange& change);
   /// Returns why a program with this range would look for keys in the wrong groups, or an empty
@@ -148,7 +162,8 @@ struct HostList {
                     self.former_founders,
                     self.origin,
                     self.barred_level,
-                    self.range);
+                    self.range,
+                    self.service);
   }
 };
 using HostListPtr = std::shared_ptr<const HostList>;

@@ -81,6 +81,7 @@ struct HostReport {
   std::uint64_t origin = 0;                ///< that it has taken from a list
   std::optional<DiskUse> disk = {};
   std::optional<GroupRange> range = {};
+  ServiceMark service = {};  ///< as Setup::proven
 
   static auto fields(auto& self) {
     return std::tie(self.self,
@@ -95,7 +96,8 @@ struct HostReport {
                     self.replicas,
                     self.origin,
                     self.disk,
-                    self.range);
+                    self.range,
+                    self.service);
   }
 };
 

@@ -12,27 +12,6 @@ using runtime::Topic;
 
 namespace {
 
-/// Returns why the host serves nothing, or an empty text.
-std::string_view refusal_for(Site::Standing standing) {
-  switch (standing) {
-    case Site::Standing::replaced:
-      return "the cluster knows this host with another data directory; put that back, or wait "
-             "until the cluster has given it up and rebuilds its replicas";
-    case Site::Standing::twin:
-      return "this host has founded a second cluster, and the first knows it with another data "
-             "directory; keep this directory if it has taken writes, and start with the original "
-             "or an empty one";
-    case Site::Standing::contested:
-      return "a host of another cluster calls this lone founder, which may have founded a second "
-             "cluster without its volume; if so, keep this directory and start with the original "
-             "or "
-             "an empty one, and otherwise stop the host that the log names as foreign";
-    case Site::Standing::member:
-      break;
-  }
-  return {};
-}
-
 Result<void> check_effect(const ListChange& change, const HostList& list) {
   for (const auto& [id, group] : change.added) {
     if (list.is_removed(id))
@@ -101,38 +80,11 @@ void Placement::start() {
               ? base::encode_record(site_.list())
               : Bytes());
   });
+  is_new_ = site_.origin() == 0 && !site_.directory().has_replicas;
   site_.start();
   disk_.tick();
   sweeper_.tick();
-  if (site_.is_stored(kHostListGroup)) start_list();
-}
-
-/// Returns whether the cluster has a list, of which this data directory is no voter.
-bool Placement::is_list_elsewhere() const {
-  const HostList& list = site_.list();
-  if (site_.is_impostor()) return true;
-  const auto listed = list.groups.find(kHostListGroup);
-  return listed != list.groups.end() && std::ranges::count(listed->second.hosts, site_.id()) == 0;
-}
-
-/// A founder listens first, because it may have lost its directory. If it hears of the cluster, it
-/// must remember that: after a power failure it could be the first host to start.
-void Placement::maybe_found_list() {
-  if (!site_.self().is_founder || site_.is_stored(kHostListGroup) ||
-      site_.catalog().has_erased(kHostListGroup))
-    return;
-  if (is_list_elsewhere()) return site_.never_found(kHostListGroup);
-  // An attempt can fail, as on a full disk, and the host restarts only replicas that it stores.
-  if (site_.now() < founded_at_ + 5 * site_.timeout_ticks()) return;
-  founded_at_ = site_.now();
-  start_list();
-}
-
-void Placement::start_list() {
-  std::vector<Member> founders = site_.setup().founding_hosts;
-  std::ranges::sort(founders, {}, &Member::id);
-  founders.resize(std::min<std::size_t>(founders.size(), 5));
-  site_.order(kHostListGroup, {ReplicaOptions{.founders = founders, .level = kHostListLevel}});
+  founding_.start();
 }
 
 /// A recovery of the list on a host without its replica founds it again from what the host knows.
@@ -186,8 +138,8 @@ void Placement::tick() {
   if (site_.is_stopping()) return;
   disk_.tick();
   sweeper_.tick();
-  if (site_.now() % (site_.timeout_ticks() / 2) != 0) return;
-  maybe_found_list();
+  founding_.tick();
+  if (site_.is_finished() || site_.now() % (site_.timeout_ticks() / 2) != 0) return;
   if (site_.is_impostor()) publish({});
   if (!polled_at_ || site_.now() > *polled_at_ + 5 * site_.timeout_ticks()) seek_list();
   if (site_.list().is_begun && !is_enlisting_ && !site_.is_impostor()) enlist();
@@ -200,12 +152,11 @@ Result<Bytes> Placement::on_poll(const Bytes& request) {
   if (driver::era_of(poll->list_version.term) < driver::era_of(site_.list().version.term))
     return base::encode_record(agent_.make_report());
   polled_at_ = site_.now();
-  site_.adopt(poll->list);
-  if (site_.list().version >= poll->list_version) site_.on_polled();
-  site_.judge(poll->store);  // The list of a twin may have a higher version.
+  site_.on_polled(*poll);
   for (const Order& order : poll->orders) {
     if (!site_.is_impostor()) agent_.carry_out(order);
   }
+  is_new_ = is_new_ && site_.is_impostor();
   if (!site_.is_impostor()) sweeper_.on_poll(poll->overview);
   publish(poll->overview);
   return base::encode_record(agent_.make_report());
@@ -213,9 +164,11 @@ Result<Bytes> Placement::on_poll(const Bytes& request) {
 
 /// The routes then work even while the list has no quorum.
 void Placement::seek_list() {
-  publish({.waiting = {
-               "no coordinator polls this host; it is founding, joining or cut off, or the list of "
-               "hosts has no quorum"}});
+  publish(
+      {.waiting = {founding_.obstacle().empty() ? "no coordinator polls this host; it is founding, "
+                                                  "joining or cut off, or the list of "
+                                                  "hosts has no quorum"
+                                                : founding_.obstacle()}});
   site_.read_list(Site::Freshness::local, [](bool) {});
   site_.search();
   std::vector<NodeId> hosts = site_.peers();
@@ -229,9 +182,12 @@ void Placement::enlist() {
       own->second.member.peer_urls == site_.self().member.peer_urls)
     return;
   is_enlisting_ = true;
-  change(
-      {.described = {site_.self()}},
-      site_.back_in_strand<Result<void>>([this](const Result<void>&) { is_enlisting_ = false; }));
+  ListChange news{{site_.self()}};
+  // It may have the ID of a retired predecessor.
+  if (is_new_ && own == site_.list().hosts.end()) news.retired[site_.id()] = false;
+  change(news, site_.back_in_strand<Result<void>>([this](const Result<void>&) {
+    is_enlisting_ = false;
+  }));
 }
 
 // --- calls
@@ -368,7 +324,7 @@ bool Placement::has_joined() const {
 }
 
 std::string_view Placement::refusal() const {
-  return site_.is_impostor() ? refusal_for(site_.standing()) : site_.objection();
+  return site_.is_impostor() ? site_.belonging().refusal() : site_.objection();
 }
 
 std::uint64_t Placement::kept_bytes() const {

@@ -6,6 +6,7 @@
 
 #include "placement/agent.hpp"
 #include "placement/coordinator.hpp"
+#include "placement/founding.hpp"
 #include "placement/router.hpp"
 #include "placement/state_streams.hpp"
 #include "placement/sweeper.hpp"
@@ -54,7 +55,8 @@ class Placement final : public runtime::HostLayer {
   [[nodiscard]] HostListPtr list() const;
   [[nodiscard]] const PlacementOptions& options() const { return site_.setup().options; }
 
-  // Only the strand may call these four.
+  // Only the strand may call these five.
+  [[nodiscard]] Greeting greeting() const { return founding_.greeting(); }
   /// Returns whether the cluster has listed this host's directory, and a coordinator has polled it.
   [[nodiscard]] bool has_joined() const;
   [[nodiscard]] bool is_left_behind(GroupId group) const { return site_.is_left_behind(group); }
@@ -75,9 +77,6 @@ class Placement final : public runtime::HostLayer {
                                               std::uint64_t founding_digest) const override;
 
   void start();
-  [[nodiscard]] bool is_list_elsewhere() const;
-  void maybe_found_list();
-  void start_list();
   [[nodiscard]] Result<Bytes> on_poll(const Bytes& request);
   [[nodiscard]] Result<std::vector<Member>> hosts_of(GroupId group, NodeId leader);
   void seek_list();
@@ -85,6 +84,7 @@ class Placement final : public runtime::HostLayer {
   void publish(const Overview& overview);
 
   Site site_;
+  Founding founding_{site_};
   DiskWatch disk_{site_};
   Agent agent_{site_, disk_};
   LocalCalls local_{site_};
@@ -97,7 +97,7 @@ class Placement final : public runtime::HostLayer {
   std::uint64_t stop_deadline_ = 0;
   std::size_t searches_ = 0;
   bool is_enlisting_ = false;
-  std::uint64_t founded_at_ = 0;  // the tick of the last attempt to found the list
+  bool is_new_ = false;  // Its directory had never seen a list when this process began.
   std::string logged_refusal_;
 
   mutable std::mutex mutex_;  // guards what follows: written by the strand, read by any thread

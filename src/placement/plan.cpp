@@ -38,6 +38,7 @@ Plan make_plan(const HostList& list, const Survey& survey, const Rules& rules) {
 Plan Planner::run() && {
   if (list_.origin == 0) review_origin();
   review_hosts();
+  review_service();
   list_.is_begun ? review_range() : begin();
   if (rules_.replicas > list_.most_replicas) plan_.change.most_replicas = rules_.replicas;
   for (const auto& [id, seen] : survey_.groups)
@@ -86,6 +87,21 @@ void Planner::review_origin() {
   }
 }
 
+/// A list of an earlier release has no mark, and a program may get a new name.
+void Planner::review_service() {
+  ServiceMark mark = list_.service;
+  std::set<std::string> programs;
+  for (const NodeId host : active_) {
+    const std::optional<HostReport>& report = survey_.hosts.at(host).report;
+    const ServiceMark own = report ? report->service : ServiceMark();
+    if (mark.token == 0) mark.token = own.token;
+    if (mark.backup == 0) mark.backup = own.backup;
+    programs.insert(own.program);
+  }
+  if (programs.size() == 1 && !programs.begin()->empty()) mark.program = *programs.begin();
+  if (mark != list_.service) plan_.change.service = mark;
+}
+
 void Planner::review_hosts() {
   for (const auto& [id, group] : list_.groups)
     used_.insert(group.hosts.begin(), group.hosts.end());
@@ -119,6 +135,7 @@ void Planner::review_absence(NodeId id, const ListedHost& listed) {
                            !is_among_founders(id);
   if ((silence >= rules_.grace_ticks || is_succeeded) && !listed.is_dead)
     plan_.change.dead[id] = true;
+  if (is_relisted && listed.is_retired) plan_.change.retired[id] = false;
   if ((listed.is_dead && !used_.contains(id)) || is_relisted) plan_.change.forgotten.push_back(id);
   if (used_.contains(id) && !listed.is_retired && !is_succeeded) missing_.push_back(id);
   if (listed.is_retired || listed.is_dead) return;

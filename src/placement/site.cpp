@@ -21,7 +21,8 @@ Site::Site(runtime::GroupManager& host, Setup given)
             setup_.options.machine,
             false,
             false,
-            std::ranges::count(setup_.founding_hosts, host.options().self.id, &Member::id) > 0,
+            setup_.founds_alone || (setup_.founding_hosts.size() == 1 &&
+                                    setup_.founding_hosts.front().id == host.options().self.id),
             setup_.kernel},
       rules_(make_rules()) {}
 
@@ -57,7 +58,28 @@ void Site::tick() {
   if (now_ % timeout_ticks() == 0) store_range();
   // A lone founder has started without its volume while the others were down. Several hosts could
   // as well be a new cluster that meets a leftover of an earlier one, so they only raise the alert.
-  is_contested_ = self_.is_founder && list_->hosts.size() == 1 && links().foreign_caller();
+  belonging_.set_contested(self_.is_founder && list_->hosts.size() == 1 &&
+                           (links().foreign_caller() || links().is_mistaken_for_another()));
+  stop_if_clone();
+}
+
+/// Otherwise it would take the original's place at that one's next restart.
+void Site::stop_if_clone() {
+  const auto& clone = links().clone();
+  if (!clone || clone->refusal.by != PeerReport::By::peer) return;
+  // The one at the listed address is the original, whatever a single peer says.
+  const auto own = addresses_.hosts.find(id());
+  if ((own != addresses_.hosts.end() && own->second.member.peer_urls == self_.member.peer_urls) ||
+      std::exchange(is_clone_, true))
+    return;
+  with_files([this, error = clone->refusal.error] {
+    setup_.mark_as_clone();
+    in_strand([this, error] {
+      if (!is_finished())
+        fail({error.code(),
+              error.message() + ". This host is the copy: start it with an empty --data-dir"});
+    });
+  });
 }
 
 /// Hosts 2 and 3 were lost, and host 1 was recovered. When they return, they are a quorum of the
@@ -90,19 +112,9 @@ void Site::ask_for_list(NodeId host, const std::function<void(bool)>& done) {
 void Site::adopt(const Result<Bytes>& encoded) {
   auto list = base::decode_record<HostList>(encoded);
   if (!list || list->version <= list_->version || engine_.is_finished()) return;
-  if (origin() != 0 && list->origin != 0 && list->origin != origin()) return;
-  if (const auto own = list->hosts.find(id()); own != list->hosts.end()) {
-    judge(own->second.member.store);
-  } else {
-    const bool is_suspect = has_unclaimed_data() && list->former_founders.contains(id());
-    judge(is_suspect ? list->former_founders.at(id()).store : StoreId());
-  }
-  if (standing_ == Standing::twin) return;
-  // During an upgrade, a twin may be the first to answer. Data belong to the list that has them.
-  const bool has_directory =
-      list->hosts.contains(id()) && list->hosts.at(id()).member.store == self_.member.store;
-  if (origin() == 0 && list->origin != 0 && (has_directory || !has_unclaimed_data()))
-    store_origin(list->origin);
+  const Belonging::Verdict verdict = belonging_.on_list(*list, directory());
+  if (!verdict.takes_list) return;
+  if (verdict.takes_origin) store_origin(list->origin);
   list_ = std::make_shared<const HostList>(*std::move(list));
   objection_ = list_->is_begun ? list_->objection_to(rules_.range, stored_range_) : "";
   connect();
@@ -110,12 +122,22 @@ void Site::adopt(const Result<Bytes>& encoded) {
   store_range();
 }
 
-/// A list that objects may be out of date. A host without a record is new or was just upgraded, and
+void Site::on_polled(const Poll& poll) {
+  adopt(poll.list);
+  if (list_->version >= poll.list_version) {
+    is_list_current_ = true;
+    if (addresses_.version > list_->version) connect();
+  }
+  belonging_.on_listed(poll.store, directory());  // The list of a twin may have a higher version.
+}
+
+/// A list that objects may be out of date. A host that was just upgraded has no record, and
 /// must not wait for a list that no host has.
 bool Site::has_right_range() const {
   if (list_->is_begun && objection_.empty()) return true;
   if (!objection().empty()) return false;
-  return stored_range_ ? *stored_range_ == rules_.range : is_informed_ && !list_->is_begun;
+  if (stored_range_) return *stored_range_ == rules_.range;
+  return is_informed_ && !list_->is_begun && (origin() != 0 || directory().has_replicas);
 }
 
 /// A write that fails is repeated at a later tick.
@@ -149,15 +171,8 @@ void Site::store_origin(std::uint64_t origin) {
   engine_.schedule_turn();
 }
 
-bool Site::has_unclaimed_data() const {
-  return origin() == 0 && catalog().size() > (catalog().member_of(kHostListGroup) ? 1U : 0U);
-}
-
-void Site::judge(StoreId listed) {
-  if (standing_ == Standing::twin) return;
-  standing_ = Standing::member;
-  if (listed != StoreId{0} && listed != self_.member.store)
-    standing_ = has_unclaimed_data() ? Standing::twin : Standing::replaced;
+Belonging::Directory Site::directory() const {
+  return {origin(), catalog().size() > (catalog().member_of(kHostListGroup) ? 1U : 0U)};
 }
 
 void Site::read_list(Freshness freshness, const std::function<void(bool)>& done) {
@@ -177,36 +192,62 @@ void Site::read_list(Freshness freshness, const std::function<void(bool)>& done)
 }
 
 void Site::search() {
-  std::vector<PeerAddress> found =
-      setup_.find_hosts ? setup_.find_hosts() : std::vector<PeerAddress>();
+  const auto answers = setup_.find_hosts ? setup_.find_hosts() : std::vector<FoundHost>();
+  const ClusterId cluster = manager_.options().cluster;
+  if (!answers.empty()) has_found_other_cluster_ = has_other_cluster(cluster, answers);
+  std::vector<PeerAddress> found = hosts_of(cluster, answers);
   std::erase_if(found, [this](const PeerAddress& each) { return each.node == id(); });
   if (found.empty()) return;
   contacts_ = std::move(found);
   connect();
 }
 
+/// A replica that replays its log shows lists that are older than the stored addresses. A write
+/// that fails is not repeated, because the next list brings the addresses again.
+void Site::store_addresses() {
+  if (list_->hosts.empty() || (list_->version < addresses_.version && !is_list_current_)) return;
+  HostList next{list_->version};
+  for (const auto& [host, listed] : list_->hosts)
+    next.hosts[host].member = {.id = host, .peer_urls = listed.member.peer_urls};
+  const auto member_of = [](const auto& each) { return each.second.member; };
+  const bool is_new = !std::ranges::equal(next.hosts, addresses_.hosts, {}, member_of, member_of);
+  addresses_ = next;
+  if (is_new && setup_.store_addresses)
+    with_files([this, next] { static_cast<void>(setup_.store_addresses(next)); });
+}
+
 /// A contact counts until the list has the same address for it.
 void Site::connect() {
-  std::vector<PeerAddress> wanted;
-  for (const auto& [host, listed] : list_->hosts)
-    wanted.push_back({host, listed.member.peer_urls});
-  for (const auto& [host, member] : list_->former_founders)
-    wanted.push_back({host, member.peer_urls});
-  if (!wanted.empty()) {
-    std::erase_if(contacts_, [this](const PeerAddress& each) {
-      const auto listed = list_->hosts.find(each.node);
-      return listed == list_->hosts.end() || listed->second.member.peer_urls == each.peer_urls;
-    });
-  } else {
-    for (const Member& founder : setup_.founding_hosts)
-      wanted.push_back({founder.id, founder.peer_urls});
+  store_addresses();
+  std::map<NodeId, std::vector<std::string>> urls;
+  for (const HostList* known : {&std::as_const(addresses_), list_.get()}) {
+    for (const auto& [host, listed] : known->hosts)
+      urls.try_emplace(host, listed.member.peer_urls);
   }
-  wanted.insert(wanted.end(), contacts_.begin(), contacts_.end());
-  std::erase_if(wanted, [this](const PeerAddress& each) { return each.node == id(); });
-  for (const PeerAddress& each : wanted)
-    engine_.hub().links().use(each);
+  for (const auto& [host, member] : list_->former_founders) {
+    if (std::ranges::count(list_->departed, host) == 0) urls.try_emplace(host, member.peer_urls);
+  }
+  if (urls.empty()) {
+    for (const Member& founder : setup_.founding_hosts)
+      urls.try_emplace(founder.id, founder.peer_urls);
+  }
+  std::erase_if(contacts_, [&](const PeerAddress& each) {
+    return !list_->hosts.empty() &&
+           (!urls.contains(each.node) || urls.at(each.node) == each.peer_urls);
+  });
+  for (const PeerAddress& each : contacts_) {
+    for (const std::string& url : each.peer_urls) {
+      if (std::ranges::count(urls[each.node], url) == 0) urls[each.node].push_back(url);
+    }
+  }
+  urls.erase(id());
+  hub::Links& links = engine_.hub().links();
+  std::vector<PeerAddress> wanted;
+  for (const auto& [host, own] : urls)
+    links.use(wanted.emplace_back(PeerAddress{host, own}));
   for (const PeerAddress& each : std::exchange(linked_, wanted))
-    engine_.hub().links().release(each);
+    links.release(each);
+  links.set_listed(std::move(urls));
 }
 
 std::vector<NodeId> Site::peers() const {

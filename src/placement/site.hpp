@@ -6,6 +6,7 @@
 
 #include "raftkit/placement.hpp"
 
+#include "placement/belonging.hpp"
 #include "placement/plan.hpp"
 #include "runtime/group_manager.hpp"
 
@@ -26,7 +27,7 @@ using MeasureDisk = std::function<DiskSpace(const std::vector<GroupId>&)>;
 
 /// Returns the hosts that a search has found since the last call, and lets the search go on. It
 /// does not block.
-using FindHosts = std::function<std::vector<PeerAddress>()>;
+using FindHosts = std::function<std::vector<FoundHost>()>;
 
 struct Setup {
   PlacementOptions options;
@@ -46,6 +47,15 @@ struct Setup {
   std::function<Result<void>(GroupRange)> store_range = {};  ///< may block
   /// Hosts with the same text here run on one machine. It may be empty.
   std::string kernel = {};
+  ServiceMark service = {};   ///< by this host's options
+  ServiceMark proven = {};    ///< the parts of it that are sure to be the cluster's
+  bool founds_alone = false;  ///< by its options, even if it has joined
+  bool has_listened = false;  ///< for the calls of a cluster, before this first start
+  /// The hosts' IDs and URLs from the last list. A group's own record of them may be older.
+  HostList addresses = {};
+  std::function<Result<void>(const HostList&)> store_addresses = {};  ///< may block
+  /// Keeps this directory from starting again. It may block.
+  std::function<void()> mark_as_clone = [] {};
 };
 
 [[nodiscard]] History history_of(const driver::Driver& replica);
@@ -54,14 +64,6 @@ struct Setup {
 /// the manager of groups. Owner: the engine's strand, unless a method says otherwise.
 class Site {
  public:
-  /// What the cluster makes of this data directory. Only a member serves.
-  enum class Standing : std::uint8_t {
-    member,
-    replaced,  ///< The list has this host with another directory, until the coordinator mends that.
-    twin,      ///< Its replicas are those of a second founding. That lasts until the host stops.
-    contested,  ///< It is its cluster's only host, and a foreign one calls it.
-  };
-
   Site(runtime::GroupManager& host, Setup given);
 
   // --- what never changes
@@ -95,12 +97,12 @@ class Site {
   /// Returns whether the other hosts have had their chance to tell this one of a recovery.
   [[nodiscard]] bool is_informed() const { return is_informed_; }
   [[nodiscard]] bool is_finished() const { return engine_.is_finished(); }
-  [[nodiscard]] Standing standing() const {
-    return is_contested_ ? Standing::contested : standing_;
+  void fail(const Error& error) { engine_.hub().fail(error); }
+  [[nodiscard]] const Belonging& belonging() const { return belonging_; }
+  [[nodiscard]] Belonging::Directory directory() const;
+  [[nodiscard]] bool is_impostor() const {
+    return belonging_.standing() != Belonging::Standing::member;
   }
-  [[nodiscard]] bool is_impostor() const { return standing() != Standing::member; }
-  /// The cluster has this host with the directory `listed`, or with none if that is 0.
-  void judge(StoreId listed);
   /// Returns whether the application may call, because the options name the cluster's groups.
   [[nodiscard]] bool has_right_range() const;
   /// Returns why they do not, once that is certain. Otherwise the text is empty.
@@ -130,10 +132,12 @@ class Site {
   [[nodiscard]] const HostListPtr& shared_list() const { return list_; }
   /// Takes the list if it is a newer one of this cluster, and connects to its hosts.
   void adopt(const Result<Bytes>& encoded);
-  /// A coordinator has polled this host, so its list is at least as new as the coordinator's.
-  void on_polled() { is_list_current_ = true; }
+  /// Takes the list and the verdict of a coordinator.
+  void on_polled(const Poll& poll);
   /// Looks for the other hosts, which may have addresses that no list has, and connects to them.
   void search();
+  /// Returns whether the search has met a founded cluster with another ID.
+  [[nodiscard]] bool has_found_other_cluster() const { return has_found_other_cluster_; }
   /// Adopts the list of this host's replica. `done` learns whether there was one.
   enum class Freshness : std::uint8_t { local, linearizable };
   void read_list(Freshness freshness, const std::function<void(bool)>& done);
@@ -183,8 +187,8 @@ class Site {
   void store_origin(std::uint64_t origin);
   void follow_held_level();
   void store_range();
-  /// Returns whether it has replicas of the application, and nothing says whose they are.
-  [[nodiscard]] bool has_unclaimed_data() const;
+  void store_addresses();
+  void stop_if_clone();
 
   runtime::GroupManager& manager_;
   runtime::Engine& engine_;
@@ -193,8 +197,10 @@ class Site {
   const Rules rules_;
   std::uint64_t now_ = 0;
   bool is_stopping_ = false;
-  Standing standing_ = Standing::member;
-  bool is_contested_ = false;
+  Belonging belonging_{self_.member.id, self_.member.store, setup_.service};
+  bool has_found_other_cluster_ = false;
+  bool is_clone_ = false;
+  HostList addresses_ = setup_.addresses;
   bool is_informed_ = false;
   std::optional<std::uint32_t> stored_level_ = setup_.held_level;
   bool is_storing_level_ = false;

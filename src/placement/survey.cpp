@@ -5,6 +5,8 @@
 
 #include "raftkit/host_types.hpp"
 
+#include "placement/belonging.hpp"
+
 namespace raftkit::placement {
 
 void Survey::take(const HostList& list, Round round, const Rules& rules) {
@@ -17,13 +19,11 @@ void Survey::take(const HostList& list, Round round, const Rules& rules) {
     Host& host = hosts.try_emplace(id, Host{{}, now, now}).first->second;
     const auto report = round.reports.find(id);
     const bool has_reported = report != round.reports.end();
-    // A founder's ID follows from its options, so only the store ID shows that another data
-    // directory answers. Only the origin shows that this directory is not part of a second cluster.
-    const bool is_impostor = has_reported && listed.member.store != StoreId{0} &&
-                             listed.member.store != report->second.self.member.store;
+    const auto standing =
+        has_reported ? Belonging::standing_of(list, report->second) : Belonging::Standing::member;
+    const bool is_impostor = standing != Belonging::Standing::member;
     if (!is_impostor && (has_reported || round.heard.contains(id))) host.heard_at = now;
-    const bool is_replaced =
-        is_impostor && list.origin != 0 && report->second.origin == list.origin;
+    const bool is_replaced = standing == Belonging::Standing::replaced;
     host.replaced_at = is_replaced ? std::optional(host.replaced_at.value_or(now)) : std::nullopt;
     host.report.reset();
     if (has_reported && !is_impostor) {

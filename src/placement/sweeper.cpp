@@ -6,11 +6,6 @@
 
 namespace raftkit::placement {
 
-/// Without the origin, the list could be that of a second founding.
-bool may_erase(const HostList& list, GroupId group, std::uint64_t origin) {
-  return list.is_removed(group) && origin != 0 && list.origin == origin;
-}
-
 /// While the new history is down, the old replica may be needed for another recovery.
 bool has_successor(const ListedGroup& group, NodeId self, const std::set<NodeId>& reporting) {
   return std::ranges::count(group.hosts, self) == 0 &&
@@ -32,14 +27,14 @@ void Sweeper::review() {
   for (const GroupId group : site_.catalog().groups()) {
     if (site_.is_impostor() || reviewed_->is_removed(group) || reviewed_->history_of(group).era > 0)
       suspects_.insert(group);
-    if (may_erase(*reviewed_, group, site_.origin()) && !resting_until_.contains(group))
+    if (Belonging::may_erase(*reviewed_, group, site_.origin()) && !resting_until_.contains(group))
       erase(group, site_.catalog().member_of(group).value(), "its group is removed");
   }
 
   // This host has created a list of its own while the others were down. They refuse that replica,
   // and it has committed nothing, so erasing it loses nothing.
   const auto list = site_.find(kHostListGroup);
-  if (list != nullptr && site_.standing() == Site::Standing::replaced &&
+  if (list != nullptr && site_.belonging().standing() == Belonging::Standing::replaced &&
       list->replica().driver().status().commit <= driver::kBootstrap.index)
     erase(kHostListGroup, list->replica().member(), "the cluster has a list of hosts already");
 }

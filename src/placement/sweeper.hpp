@@ -8,8 +8,6 @@
 
 namespace raftkit::placement {
 
-/// Returns whether a host with this origin may erase its replica because the group is removed.
-[[nodiscard]] bool may_erase(const HostList& list, GroupId group, std::uint64_t origin);
 /// Returns whether the listed history of a group runs on other hosts than `self`.
 [[nodiscard]] bool has_successor(const ListedGroup& group,
                                  NodeId self,

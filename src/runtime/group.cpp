@@ -98,6 +98,7 @@ Result<std::shared_ptr<Group>> Group::create(const std::shared_ptr<Engine>& engi
   given.max_repairs = engine->options().health.max_repairs;
   given.remedies = engine->options().remedies;
   given.cluster_hold = parts.cluster_hold;
+  given.may_share_urls = parts.may_share_urls;
   auto applied = recovered.lost ? std::make_unique<Result<Index>>(parts.applied.value()) : nullptr;
   auto group = std::make_shared<Group>(engine, id, options, std::move(parts));
   group->applied_at_start_ = std::move(applied);

@@ -42,8 +42,9 @@ struct GroupParts {
   std::shared_ptr<ClusterClock> clock = {};
   bool has_parallel_queries = false;
   std::optional<bool> has_sessions = {};  ///< as in MemberSettings
+  bool may_share_urls = false;            ///< as in driver::DriverOptions
 
-  /// Sets `kind`, the versions and the last three. Errors: state_machine_failed.
+  /// Sets what the state machine says about itself. Errors: state_machine_failed.
   [[nodiscard]] Result<void> ask_state_machine();
   /// Asks the state machine at the first call, which may block.
   const Result<Index>& applied_index();

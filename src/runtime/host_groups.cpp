@@ -286,6 +286,7 @@ void GroupManager::run(Start& start) {
   start.options.node.shorten_first_wait = false;
   if (held_level_) start.options.node.held_level = *held_level_;
   if (start.group != kHostListGroup) start.parts.cluster_hold = cluster_hold_;
+  start.parts.may_share_urls = layer_ != nullptr;
   auto group = Group::create(engine_,
                              start.group,
                              std::move(start.options.node),

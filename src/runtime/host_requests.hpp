@@ -26,6 +26,7 @@ enum class Topic : std::uint8_t {
   operation = 7,
   leader = 8,
   watch = 9,
+  founding = 10,
 };
 
 /// They travel as requests of kHostListGroup. A single Node carries only group 0, whose requests

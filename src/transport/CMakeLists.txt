@@ -7,7 +7,7 @@ raftkit_layer(transport
           snapshots/blocking_socket.cpp snapshots/snapshot_stream.cpp snapshots/snapshot_transfers.cpp
           snapshots/worker_threads.cpp
           tcp/address_probe.cpp tcp/own_urls.cpp
-          tcp/callback_urls.cpp tcp/inbound.cpp tcp/inbound_request.cpp tcp/inbound_stream.cpp tcp/listener.cpp
+          tcp/callback_urls.cpp tcp/first_caller.cpp tcp/inbound.cpp tcp/inbound_request.cpp tcp/inbound_stream.cpp tcp/listener.cpp
           tcp/outbound_stream.cpp tcp/tcp_context.cpp tcp/tcp_options.cpp tcp/tcp_peer.cpp
           tcp/tcp_snapshot_connector.cpp tcp/tcp_transport.cpp
   PUBLIC raftkit::base raftkit::wire raftkit::tls Threads::Threads

@@ -26,7 +26,7 @@ fi
 {
   echo 'set -e'
   # shellcheck disable=SC2016 # for the commands to expand
-  echo 'trap "kill \$(jobs -p)" EXIT'
+  echo 'trap "kill \$(jobs -p); wait" EXIT'
   block commands | sed "s/:700/:$((port / 10 + 1))/g; s/:800/:$((port / 10 + 2))/g; s|/800|/$((port / 10 + 2))|g"
 } >commands.sh
 bash commands.sh >output 2>&1 || true

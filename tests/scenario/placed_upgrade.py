@@ -3,7 +3,7 @@
 
 The previous release is upgraded one host at a time, and rolled back. Both are repeated with a kill in place of SIGTERM, and one host
 returns to the old binary after a failed start of the new one. For an earlier release all hosts stop. All hosts must end with one origin.
-At the end a founder loses its directory, and must get its share again.
+Founders lose their directories in a mixed cluster and at the end, and must get their shares again.
 
 Exit status: 0 if all checks hold, 1 if not, 77 without root, namespaces or loop devices, or if this clone lacks the commit.
 """
@@ -86,6 +86,23 @@ class Upgrade:
         self.cluster.start(host)
         self.shell(host, STEPS["after each host"])
 
+    def restart(self, host: int, program: str, is_wiped: bool = False) -> None:
+        self.stop(host, signal.SIGKILL if is_wiped else signal.SIGTERM)
+        if is_wiped:
+            shutil.rmtree(self.data(host))
+        self.cluster.program = program
+        self.cluster.start(host)
+        self.settle()
+
+    def lose_volumes_half_way(self, newer: str, older: str) -> None:
+        """Two hosts are upgraded, a founder of each release loses its directory, and the two are rolled back."""
+        for host in (0, 1):
+            self.restart(host, newer)
+        self.restart(1, newer, is_wiped=True)
+        self.restart(2, older, is_wiped=True)
+        for host in (0, 1):
+            self.restart(host, older)
+
     def stop_all(self, program: str) -> None:
         for host in HOSTS:
             self.stop(host, signal.SIGTERM)
@@ -121,6 +138,7 @@ def run(cluster: placed_faults.WordMachines, older: str, is_previous: bool, seed
     if is_previous:
         origin = upgrade.await_origin()
         upgrade.return_after_a_failed_start(2, newer)
+        upgrade.lose_volumes_half_way(newer, older)
         for how in (signal.SIGTERM, signal.SIGKILL):
             upgrade.roll(newer, how)
             upgrade.roll(older, how)

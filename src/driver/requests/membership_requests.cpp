@@ -97,7 +97,7 @@ bool MembershipRequests::are_still_valid(const SmallVector<Proposal, 1>& proposa
     const auto change = decode_membership_change(proposal.payload);
     return !change || check_copies(*change);
   };
-  return !is_overtaken_change(*state_.membership(), proposals) &&
+  return !is_overtaken_change(*state_.membership(), proposals, state_.options().may_share_urls) &&
          std::all_of(proposals.begin(), proposals.end(), keeps_a_copy);
 }
 
@@ -106,15 +106,16 @@ void MembershipRequests::request_change(MembershipChange change, ProposeHandler 
     return proposals_.refuse(std::move(handler), *refused);
   if (!sets_peer_urls(*state_.membership(), change))
     return hand_over_and_change(std::move(change), std::move(handler));
-  when_up_to_date(
-      std::move(handler), [this, change = std::move(change)](ProposeHandler done, Index) mutable {
-        const auto checked =
-            check_peer_urls(*state_.membership(), change, [this](const std::string& url) {
-              return ports_.normalize_peer_url(url);
-            });
-        if (!checked) return proposals_.refuse(std::move(done), checked.error().code());
-        hand_over_and_change(std::move(change), std::move(done));
-      });
+  when_up_to_date(std::move(handler),
+                  [this, change = std::move(change)](ProposeHandler done, Index) mutable {
+                    const auto checked = check_peer_urls(
+                        *state_.membership(),
+                        change,
+                        [this](const std::string& url) { return ports_.normalize_peer_url(url); },
+                        state_.options().may_share_urls);
+                    if (!checked) return proposals_.refuse(std::move(done), checked.error().code());
+                    hand_over_and_change(std::move(change), std::move(done));
+                  });
 }
 
 void MembershipRequests::remove(NodeId member, ProposeHandler handler) {

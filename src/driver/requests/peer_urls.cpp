@@ -70,7 +70,8 @@ bool sets_peer_urls(const Membership& membership, const MembershipChange& change
 
 Result<void> check_peer_urls(const Membership& membership,
                              const MembershipChange& change,
-                             const NormalizeUrl& normalize) {
+                             const NormalizeUrl& normalize,
+                             bool may_share_urls) {
   const UrlsByMember before = urls_after(membership, {});
   const UrlsByMember after = urls_after(membership, change);
   for (const auto& [node, urls] : after) {
@@ -80,13 +81,18 @@ Result<void> check_peer_urls(const Membership& membership,
     if (urls.empty() && !normalize({}))
       return Error(Errc::invalid_argument, "member " + to_string(node) + " needs a peer URL");
     for (const std::string& url : urls) {
-      if (auto checked = check_new_url(node, url, after, normalize); !checked) return checked;
+      if (auto checked =
+              check_new_url(node, url, may_share_urls ? UrlsByMember() : after, normalize);
+          !checked)
+        return checked;
     }
   }
   return {};
 }
 
-bool is_overtaken_change(const Membership& membership, const SmallVector<Proposal, 1>& proposals) {
+bool is_overtaken_change(const Membership& membership,
+                         const SmallVector<Proposal, 1>& proposals,
+                         bool may_share_urls) {
   return std::any_of(proposals.begin(), proposals.end(), [&](const Proposal& proposal) {
     if (proposal.type != EntryType::membership) return false;
     const auto change = decode_membership_change(proposal.payload);
@@ -94,7 +100,8 @@ bool is_overtaken_change(const Membership& membership, const SmallVector<Proposa
     if (!change || change->steps.empty()) return false;
     if (change->context.view() == kSwapContext)
       return !membership.is_learner(change->steps.front().member.id);
-    return !check_peer_urls(membership, *change, as_it_is) || takes_used_host(membership, *change);
+    return !check_peer_urls(membership, *change, as_it_is, may_share_urls) ||
+           takes_used_host(membership, *change);
   });
 }
 

@@ -15,6 +15,7 @@ namespace {
 constexpr const char* kCluster = "X-Etcd-Cluster-ID";
 constexpr const char* kAnsweringHost = "X-Raftkit-Host-ID";
 constexpr const char* kAnsweringUrls = "X-Raftkit-Host-URLs";
+constexpr const char* kGreeting = "X-Raftkit-Greeting";
 
 HttpResponse plain(unsigned status, const std::string& sentence) {
   return {status, {{"Content-Type", "text/plain; charset=utf-8"}}, sentence + "\n"};
@@ -57,6 +58,7 @@ HttpResponse members_page(const PageContent& content) {
   if (content.host == NodeId{0}) return page;
   page.headers.add(kAnsweringHost, to_string(content.host));
   if (!content.own_urls.empty()) page.headers.add(kAnsweringUrls, joined(content.own_urls));
+  if (!content.greeting.empty()) page.headers.add(kGreeting, content.greeting);
   return page;
 }
 
@@ -115,6 +117,7 @@ Result<RemoteCluster> read_members(const HttpResponse& response,
       NodeId{parse_number<std::uint64_t>(response.headers.find(kAnsweringHost), 16).value_or(0)};
   if (const auto urls = response.headers.find(kAnsweringUrls); !urls.empty())
     remote.host_urls = split(urls);
+  remote.greeting = response.headers.find(kGreeting);
   std::map<NodeId, Member> members;
   for (const JsonValue& item : *json) {
     auto member = member_of(item, client_urls_attribute);

@@ -17,6 +17,7 @@ struct PageContent {
   std::string client_urls_attribute;  ///< of a member, shown as clientURLs; several with commas
   NodeId host = {};                   ///< 0 unless a host answers
   std::vector<std::string> own_urls = {};
+  std::string greeting = {};
 };
 
 /// The page, or the error page, for a request that is no upgrade.

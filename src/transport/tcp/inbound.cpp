@@ -114,7 +114,8 @@ InboundRequest::Reply Inbound::decide(const HttpRequest& request, const Stream& 
                   std::move(membership),
                   context_->options.client_urls_attribute,
                   context_->group_handler == nullptr ? NodeId() : context_->identity.node,
-                  context_->identity.peer_urls}),
+                  context_->identity.peer_urls,
+                  context_->options.greet ? context_->options.greet() : ""}),
           {}};
 }
 
@@ -146,13 +147,12 @@ InboundRequest::Reply Inbound::upgrade(const HttpRequest& request, const Stream&
 }
 
 std::optional<std::vector<std::string>> Inbound::known_urls(NodeId node) const {
-  const auto membership = context_->handler->membership();
-  if (const Member* member = membership == nullptr ? nullptr : membership->find(node))
-    return member->peer_urls;
-  // The handler's membership is that of group 0 at best, and a host has peers in other groups.
+  // A host's membership is that of group 0 at best, and may be older than its list of hosts.
   const auto host = context_->host_urls.find(node);
-  if (host == context_->host_urls.end() || host->second.empty()) return std::nullopt;
-  return host->second;
+  if (host != context_->host_urls.end() && !host->second.empty()) return host->second;
+  const auto membership = context_->handler->membership();
+  const Member* member = membership == nullptr ? nullptr : membership->find(node);
+  return member == nullptr ? std::nullopt : std::optional(member->peer_urls);
 }
 
 /// The certificate of one member does not make its owner another one.
@@ -208,7 +208,10 @@ Result<Welcome> Inbound::admit(const Hello& hello, const Stream& stream) {
 
 void Inbound::refused(const Hello& hello, const Error& why) {
   if (why == Errc::stopped) return;
-  if (refused_.size() >= kMaxRemembered) refused_.clear();
+  // A host must know whether another cluster is still calling.
+  const bool is_due = context_->group_handler != nullptr && Clock::now() >= forget_refusals_at_;
+  if (is_due) forget_refusals_at_ = Clock::now() + std::chrono::seconds(30);
+  if (is_due || refused_.size() >= kMaxRemembered) refused_.clear();
   auto& last = refused_[hello.from];
   if (last == why.code()) return;
   last = why.code();

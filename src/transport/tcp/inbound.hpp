@@ -81,6 +81,7 @@ class Inbound {
 
   // What was said last, so that it is not said over and over.
   std::map<NodeId, error_code> refused_;
+  Clock::time_point forget_refusals_at_;
   Clock::time_point next_complaint_;
   std::size_t complaints_withheld_ = 0;
 };

@@ -277,14 +277,95 @@ TEST_CASE("A cluster of another size starts from a backup, but not while a file 
   }
   for (std::size_t each = 0; each < 3; ++each) {
     cluster.add(each);
-    if (each == 1) must(cluster[0].add_groups({GroupId{0}}));  // It must not found an empty one.
+    if (each == 2) must(cluster[0].add_groups({GroupId{0}}));  // It must not found an empty one.
   }
   count_to(cluster[0], 3);
   wait_until([&] { return must(cluster[0].cluster_status()).waiting.empty(); });
   std::filesystem::remove_all(cluster.backup);
   cluster.stop(0);
   count_to(cluster.add(0), 4);
+  CHECK_THAT(message_of(Service::start(cluster.placed(3))),
+             Catch::Contains("remove --initial-backup"));
+  cluster.backup.clear();
   count_to(cluster.add(3), 5);
+}
+
+TEST_CASE("An empty founder joins its running cluster as a new host, unless its options differ") {
+  const std::size_t founders = GENERATE(1U, 3U);
+  Cluster cluster(founders);
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster.add(each);
+  count_to(cluster[1], 1);
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster.await_replicas(each, kGroups);
+  wait_until([&] { return must(cluster[1].cluster_status()).waiting.empty(); });
+  const NodeId before = cluster[0].self().id;
+  cluster.stop(0);
+  std::filesystem::remove_all(cluster.places.directory(0));
+  const auto refusal = [&](const std::function<void(HostLaunchOptions&)>& change) {
+    HostLaunchOptions options = cluster.placed(0);
+    change(options);
+    return message_of(Service::start(options));
+  };
+
+  CHECK_THAT(refusal([](auto& own) { own.member.initial_cluster_token = "other"; }),
+             Catch::Contains("--initial-cluster-token"));
+  CHECK_THAT(refusal([](auto& own) { own.placement->program_name = "billing"; }),
+             Catch::Contains("--program-name"));
+  CHECK_THAT(refusal([](auto& own) { own.member.initial_backup = "missing"; }),
+             Catch::Contains("remove --initial-backup"));
+
+  count_to(cluster.add(0), 2);
+  CHECK(cluster[0].self().id != before);
+  cluster.await_replicas(0, kGroups);
+}
+
+TEST_CASE("A founder with a mistyped token founds the cluster once that is corrected") {
+  Cluster cluster(2);
+  HostLaunchOptions mistyped = cluster.placed(0);
+  mistyped.member.initial_cluster_token = "typo";
+  cluster.start(0, mistyped);
+  cluster.add(1);
+  cluster.stop(0);
+
+  count_to(cluster.add(0), 1);
+}
+
+TEST_CASE("A lone founder serves nothing while a cluster with another ID calls its address") {
+  Cluster cluster(1);
+  count_to(cluster.add(0), 1);
+  HostLaunchOptions other = cluster.host(1);
+  other.member = cluster.places.flags(1, 2);
+  Service& caller = cluster.start(1, other);
+  must(caller.start_replica(GroupId{1}, {caller.founding_hosts()}));
+
+  wait_until([&] { return error_of(cluster[0].query({})) == Errc::store_mismatch; });
+}
+
+TEST_CASE("A founder that has guessed the wrong cluster stops, and joins at its next start") {
+  const TemporaryDirectory root;
+  Cluster source(1);
+  count_to(source.add(0), 1);
+  must(source[0].backup_cluster(root / "backup"));
+  Cluster cluster(3);
+  cluster.backup = root / "backup";
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster.add(each);
+  count_to(cluster[1], 2);
+  wait_until([&] { return must(cluster[1].cluster_status()).waiting.empty(); });
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster.stop(each);
+  std::filesystem::remove_all(cluster.places.directory(0));
+  cluster.backup.clear();
+  std::atomic<bool> has_failed = false;
+  cluster.start(0, cluster.placed(0), {.on_failure = [&](const Error&) { has_failed = true; }});
+
+  cluster.add(1);
+  cluster.add(2);
+
+  wait_until([&] { return has_failed.load(); });
+  cluster.stop(0);
+  count_to(cluster.add(0), 3);
 }
 
 }  // namespace raftkit::test::placed

@@ -51,13 +51,13 @@ TEST_CASE(
   VirtualHost& second = cluster[1].start();
   must(second.change(retiring(founder)));
   cluster.await([&] { return founder.listed().is_empty; });
+  must(second.change({.retired = {{founder.id(), false}}, .paused = true}));
   founder.stop();
   cluster.await([&] { return second.status().hosts.size() == 1; });
   founder.wipe();
 
   count_to(founder.start(), 2);
 
-  cluster.await([&] { return founder.listed().is_retired; });
   second.stop();
   founder.stop();
   CHECK_FALSE(founder.start().query({}));

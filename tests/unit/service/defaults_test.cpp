@@ -153,4 +153,20 @@ TEST_CASE("A member without a quorum writes only a backup that may be stale") {
   must(cluster[0].backup(backup, {.may_be_stale = true}));
 }
 
+TEST_CASE("A member that names no cluster founds none while another one calls its address") {
+  Services cluster(3);
+  cluster.start_founders();
+  CHECK(ask(cluster[0], "a") == "1");
+  cluster.stop(2);
+  LaunchOptions elsewhere = cluster.member(2);
+  elsewhere.member.initial_cluster = config::kDefaultInitialCluster;
+  elsewhere.member.data_dir = cluster.places.directory(3);
+
+  CHECK_THAT(message_of(Service::start(elsewhere)), Catch::Contains("calls this address"));
+
+  cluster.stop(0);
+  cluster.stop(1);
+  CHECK(ask(cluster.start(2, elsewhere), "a") == "1");
+}
+
 }  // namespace raftkit::test::defaults

@@ -98,7 +98,7 @@ TEST_CASE("A simulation counts the rare situations it gets into", "[simulation]"
 TEST_CASE("A node is killed when it is in the middle of what was named", "[simulation]") {
   constexpr std::uint32_t kAppend = 1;  // entries are being written
   std::uint64_t crashes = 0;
-  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     SimFaultPlan plan{{milliseconds(3'000), SimFault::kill_amid, 0, kAppend, milliseconds(500)}};
     const auto report = simulate({.seed = seed, .duration = milliseconds(5'000), .faults = plan});
     CHECK_FALSE(report.failure);
@@ -155,7 +155,7 @@ TEST_CASE("A simulation can be stopped at any event, and was the same until then
 TEST_CASE("Without faults one leader stays, and every request succeeds", "[simulation]") {
   for (const std::size_t nodes : {1U, 2U, 3U, 5U, 9U}) {
     std::ostringstream trace;
-    SimulationOptions options{.seed = 26 + 2 * nodes,
+    SimulationOptions options{.seed = 46 + 2 * nodes,
                               .nodes = nodes,
                               .duration = milliseconds(60'000),
                               .faults = SimFaultPlan(),

@@ -1,0 +1,121 @@
+// When empty hosts found a cluster, and which ones a cluster takes.
+#include "unit/placement/counting.hpp"
+
+namespace raftkit::test::founding {
+
+namespace {
+
+bool calls(VirtualHost& caller, const VirtualHost& called) {
+  return std::ranges::count(caller.manager().engine().hub().links().hosts(), called.id()) > 0;
+}
+
+}  // namespace
+
+TEST_CASE("Founders wait for the last of them, name it, and then answer at once") {
+  VirtualCluster cluster(3, kGroups);
+  cluster[0].start();
+  cluster[1].start();
+  cluster.pass(seconds(60));
+  CHECK(cluster[0].stored_groups().empty());
+  CHECK(cluster[0].says("founders at " + cluster[2].self().peer_urls.front() + " have"));
+  CHECK(cluster[0].log->of("founders_missing").size() == 1);
+  CHECK(cluster[0].placement().greeting().stage == placement::Greeting::Stage::empty);
+  const auto early = cluster[0].begin_proposal({}, Bytes::copy_of("a"));
+
+  const SimTime began = cluster.now();
+  cluster[2].start();
+
+  CHECK(must(cluster.get(early)).result.view() == "1");
+  CHECK(cluster.now() - began < 2 * VirtualCluster::kElectionTimeout);
+  CHECK(cluster[0].placement().greeting().text() == "founded 1 0 counter");
+}
+
+TEST_CASE("No kill during the founding blocks a founder") {
+  VirtualCluster cluster(3, kGroups);
+  const bool are_all_killed = GENERATE(false, true);
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster[each].start();
+  cluster.pass(milliseconds(GENERATE(range(0, 1'000, 70))));
+
+  for (std::size_t each = are_all_killed ? 0 : 2; each < 3; ++each)
+    cluster[each].kill();
+  for (std::size_t each = are_all_killed ? 0 : 2; each < 3; ++each)
+    cluster[each].start();
+
+  count_to(cluster[2], 1);
+  cluster.settle();
+  await_copies(cluster, cluster[2], 1);
+}
+
+TEST_CASE("A quorum of empty founders founds nothing while the other founder is away") {
+  VirtualCluster cluster(3, kGroups);
+  cluster.found();
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster[each].stop();
+  cluster[0].wipe();
+  cluster[1].wipe();
+
+  cluster[0].start();
+  CHECK_FALSE(cluster[1].start().query({}));
+
+  cluster[2].start();
+  cluster.pass(seconds(20));
+  CHECK_FALSE(cluster[0].manager().is_stored(kHostListGroup));
+  CHECK(cluster[0].stored_groups().empty());
+}
+
+TEST_CASE("A founder's successor at the same ID is not retired") {
+  VirtualCluster cluster(3, kGroups);
+  cluster.found();
+  cluster[2].stop();
+  must(cluster[0].change(retiring(cluster[2])));
+  cluster[2].wipe();
+
+  await_copies(cluster, cluster[2].start(), 1);
+
+  CHECK_FALSE(cluster[2].listed().is_retired);
+}
+
+TEST_CASE("Only a lone founder that is not retired is called after it has left the list") {
+  const std::size_t founders = GENERATE(1U, 3U);
+  const bool is_retired = GENERATE(false, true);
+  VirtualCluster cluster(founders, kGroups);
+  cluster.placement.value().replace_after = seconds(1);
+  for (std::size_t each = 0; each < 4; ++each)
+    cluster[each].start();
+  count_to(cluster[3], 1);
+  cluster.settle();
+  if (is_retired) must(cluster[3].change(retiring(cluster[0])));
+
+  cluster[0].stop();
+
+  cluster.await([&] { return cluster[3].status().hosts.size() == 3; });
+  cluster.pass(seconds(30));
+  CHECK(calls(cluster[3], cluster[0]) == (founders == 1 && !is_retired));
+}
+
+TEST_CASE("A new host of another service is not listed, and one that has joined stays") {
+  VirtualCluster cluster(3, kGroups);
+  cluster.found();
+  const bool has_other_token = GENERATE(false, true);
+  const placement::ServiceMark other =
+      has_other_token ? placement::ServiceMark{2, "counter"} : placement::ServiceMark{1, "billing"};
+  cluster[3].service = other;
+
+  CHECK_FALSE(cluster[3].start().propose({}, "a"));
+
+  CHECK(cluster[3].says(has_other_token ? "--initial-cluster-token" : "--program-name"));
+  CHECK(cluster[0].status().hosts.size() == 3);
+  for (int each = 0; each < 3; ++each) {
+    CHECK(cluster[0].placement().list()->service.program == "counter");
+    VirtualHost& host = cluster[static_cast<std::size_t>(each)];
+    host.stop();
+    host.service = other;
+    count_to(host.start(), 2 + each);
+    cluster.pass(seconds(10));
+  }
+  // The name follows the hosts, and the token stays.
+  CHECK(cluster[0].placement().list()->service == placement::ServiceMark{1, other.program});
+}
+
+}  // namespace raftkit::test::founding
