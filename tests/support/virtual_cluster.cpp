@@ -141,8 +141,7 @@ VirtualHost::~VirtualHost() {
 }
 
 Member VirtualHost::self() const {
-  return {
-      id_, "host" + std::to_string(id_.value - 1), {testing::SimTransport::url_of(id_)}, store_};
+  return {id_, "host" + std::to_string(id_.value - 1), {cluster_.network_.url_of(id_)}, store_};
 }
 
 placement::Setup VirtualHost::make_setup() {
@@ -166,6 +165,7 @@ placement::Setup VirtualHost::make_setup() {
                                 std::vector<std::uint64_t>(groups.size(), 1'000)};
   };
   setup.kernel = kernel;
+  setup.service = setup.proven = service;
   setup.accepted_range = accepted_range;
   setup.store_range = [this](const placement::GroupRange& range) {
     accepted_range = range;

@@ -251,7 +251,7 @@ bool SimFaults::make_bad_request(const Target& target) {
 
   MembershipChange change;  // Either witnesses become the majority, or a member changes its role.
   for (NodeId id{1'000}; id.value < 1'016; ++id.value)
-    change.steps.push_back({MemberOperation::make_witness, {id, {}, {SimTransport::url_of(id)}}});
+    change.steps.push_back({MemberOperation::make_witness, {id, {}, {world_.network.url_of(id)}}});
   const Member& member = any_of(world_.random, target.in.membership().members);
   if (member.store != StoreId{0} && target.b % 4 != 0)
     change.steps = {

@@ -42,7 +42,7 @@ Member SimHost::describe(NodeId member) const {
   const NodeId host = member == id_ ? NodeId{0} : id_;
   return {member,
           "n" + to_string(id_),
-          {SimTransport::url_of(id_)},
+          {world_.network.url_of(id_)},
           store_,
           {},
           host,
@@ -123,7 +123,8 @@ void SimHost::make_engine(runtime::EngineOptions options) {
                                             world_.settings.link,
                                             kind_ != Kind::duplicate,
                                             world_.settings.socket_bytes,
-                                            options_.max_message_bytes};
+                                            options_.max_message_bytes,
+                                            world_.options.placed};
     auto made = std::make_unique<SimTransport>(around, process(), traffic());
     run_->transport = made.get();
     return made;

@@ -208,6 +208,7 @@ class SimHost final : private runtime::EngineTracer {
   Faults faults;
   bool is_upgraded = false;      ///< it does not run SimulationOptions::previous_release
   std::uint32_t zone = 0;        ///< in a placed cluster
+  std::string program = "sim";   ///< the same
   std::uint64_t disk_share = 0;  ///< for SimSettings::group_bytes
 
  private:

@@ -10,6 +10,7 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -96,6 +97,16 @@ class SimNetwork {
   /// A machine without power says nothing at all, not even that nobody listens.
   void set_power(NodeId node, bool on);
   [[nodiscard]] bool has_power(NodeId node) const { return !powerless_.contains(node); }
+  /// Callers reach a machine only at its present URL. The first one is "sim:<id>".
+  void set_url(NodeId node, std::string url) { urls_[node] = std::move(url); }
+  [[nodiscard]] std::string url_of(NodeId node) const {
+    return urls_.contains(node) ? urls_.at(node) : "sim:" + to_string(node);
+  }
+  /// Nobody can call a machine whose name does not resolve, but it can call others.
+  void set_resolvable(NodeId node, bool is_resolvable) { unresolved_[node] = !is_resolvable; }
+  [[nodiscard]] bool is_at(NodeId node, const std::string& url) const {
+    return url == url_of(node) && !(unresolved_.contains(node) && unresolved_.at(node));
+  }
   /// Ends all connections between the two, in both directions; both ends are told.
   void reset(NodeId left, NodeId right);
 
@@ -162,6 +173,8 @@ class SimNetwork {
   base::Random& random_;
   std::map<std::pair<NodeId, NodeId>, Path> paths_;
   std::set<NodeId> powerless_;
+  std::map<NodeId, std::string> urls_;
+  std::map<NodeId, bool> unresolved_;
   SimTime distance_{0};
   SimTime span_{0};
   std::optional<std::uint32_t> bit_of_next_record_;

@@ -63,6 +63,7 @@ placement::Setup SimPlacement::setup_of(SimHost& host) const {
   placement::Setup setup{settings.placement, {}};
   (settings.are_zones_machines ? setup.options.machine : setup.options.zone) =
       "zone " + std::to_string(host.zone);
+  setup.service = setup.proven = {.program = host.program};
   setup.set_aside = [&world = world_, &host](runtime::Group& group, auto done) {
     require(world.returns != nullptr, "placement: a replica is set aside without a recovery");
     world.returns->on_set_aside(host, {group.id(), group.replica().member()});
@@ -73,7 +74,7 @@ placement::Setup SimPlacement::setup_of(SimHost& host) const {
   };
   for (const auto& [id, other] : world_.hosts) {
     if (host.id().value > settings.founders) {
-      setup.contacts.push_back({id, {SimTransport::url_of(id)}});
+      setup.contacts.push_back({id, {world_.network.url_of(id)}});
     } else if (id.value <= settings.founders) {
       setup.founding_hosts.push_back(other->describe(id));
     }

@@ -31,6 +31,7 @@ class SimPlacement {
   bool add_host(std::optional<std::uint32_t> zone);
   bool retire(const SimHost& host);
   bool add_group();
+  [[nodiscard]] bool is_retired(NodeId host) const { return retired_.contains(host); }
   bool pause();
   void resume() { is_paused_ = false; }
 

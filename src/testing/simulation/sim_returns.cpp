@@ -7,6 +7,7 @@
 #include "core/quorum.hpp"
 #include "driver/peers/era.hpp"
 #include "testing/simulation/sim_disks.hpp"
+#include "testing/simulation/sim_placement.hpp"
 
 namespace raftkit::testing {
 
@@ -65,6 +66,9 @@ void SimReturns::run() {
   require_service();
 
   constexpr std::array episodes = {&SimReturns::return_empty,
+                                   &SimReturns::return_as_empty_quorum,
+                                   &SimReturns::return_at_swapped_addresses,
+                                   &SimReturns::join_as_other_service,
                                    &SimReturns::return_to_image,
                                    &SimReturns::return_after_recovery,
                                    &SimReturns::restore_twice,
@@ -79,7 +83,10 @@ void SimReturns::run() {
 /// After a power failure, it may be the first host to start.
 void SimReturns::return_empty() {
   SimHost* const victim = choose_victim();
-  if (victim == nullptr) return;
+  // Nobody calls a lone founder that was retired, so it would rightly found a cluster of its own.
+  if (victim == nullptr || (world_.settings.founders == 1 && victim->id() == NodeId{1} &&
+                            world_.placement->is_retired(victim->id())))
+    return;
   world_.trace.note("return empty", victim->id());
   world_.marks.hit("returns: empty");
   if (chance(world_.random, 50)) {
@@ -104,11 +111,82 @@ void SimReturns::return_empty() {
   }
   if (strangers_.empty()) return;
   world_.marks.hit("returns: a twin is founded");
+  require(world_.settings.founders == 1, "returns: a founder has not waited for the others");
   require_service();
   pass(kRound);
   require(victim->placement().status().waiting.size() == 1 || world_.is_cut_short(),
           "returns: a twin keeps serving beside its cluster");
   replace_stranger(*victim);
+}
+
+/// All founders but one lose their volumes for a while, and hear nothing of the other hosts.
+void SimReturns::return_as_empty_quorum() {
+  std::map<SimHost*, SimHost::Image, std::less<>> images;
+  std::vector<SimHost*> founders;
+  for (SimHost* host : hosts_) {
+    switch_off(*host);
+    if (host->id().value >= world_.settings.founders) continue;
+    founders.push_back(host);
+    images.emplace(host, host->take_image());
+  }
+  for (SimHost* host : founders) {
+    wipe(*host);
+    strangers_.insert(host);
+    switch_on(*host);
+  }
+  world_.marks.hit_if(founders.size() > 1, "returns: a quorum of founders is empty");
+  pass(seconds(25));
+  for (SimHost* host : founders) {
+    require(!host->is_up() || !stores_groups(*host),
+            "returns: empty founders found a second cluster");
+    switch_off(*host);
+    host->restore(images.at(host));
+  }
+  strangers_.clear();
+  for (SimHost* host : hosts_)
+    switch_on(*host);
+}
+
+/// The hosts' options follow the new addresses. A third host keeps its own, so that they find it.
+void SimReturns::return_at_swapped_addresses() {
+  std::vector<SimHost*> movable = hosts_;
+  if (movable.size() < 3) return;
+  SimHost& first = *any_of(world_.random, movable);
+  std::erase(movable, &first);
+  SimHost& second = *any_of(world_.random, movable);
+  world_.marks.hit("returns: at swapped addresses");
+  for (int each = 0; each < 2; ++each) {
+    world_.trace.note("swap addresses", first.id(), second.id().value);
+    switch_off(first);
+    switch_off(second);
+    const std::string url = world_.network.url_of(first.id());
+    world_.network.set_url(first.id(), world_.network.url_of(second.id()));
+    world_.network.set_url(second.id(), url);
+    switch_on(first);
+    switch_on(second);
+    settle();
+  }
+}
+
+/// A new host of another program is given this cluster's addresses. Then its options are corrected.
+void SimReturns::join_as_other_service() {
+  SimHost& host = world_.add_host(Site::first);
+  world_.trace.note("join as another service", host.id());
+  world_.marks.hit("returns: a host of another service");
+  host.log().files().set_size(host.disk_share = SimDisks::kLargeShare);
+  const std::string program = std::exchange(host.program, "another");
+  hosts_.push_back(&host);
+  strangers_.insert(&host);
+  pass(seconds(25));
+  const auto is_it = [&](const ClusterStatus::Host& each) { return each.member.id == host.id(); };
+  const auto lists_it = [&](SimHost* each) {
+    return each != &host && each->is_up() &&
+           std::ranges::any_of(each->placement().status().hosts, is_it);
+  };
+  require(std::ranges::none_of(hosts_, lists_it) && (!host.is_up() || !stores_groups(host)),
+          "returns: a host of another service has joined");
+  host.program = program;
+  replace_stranger(host);
 }
 
 /// A retirement moves replicas, so that the image has some that are removed, and lacks others.
@@ -232,8 +310,14 @@ void SimReturns::return_from_earlier_cluster() {
     known = std::make_shared<Known>();
     all.added.try_emplace(group);
   }
+  SimHost& late =
+      *hosts_.at(world_.random.below(static_cast<std::uint32_t>(world_.settings.founders)));
+  world_.network.set_resolvable(late.id(), false);
   for (SimHost* host : hosts_)
     switch_on(*host);
+  pass(milliseconds(world_.random.below(15'000)));
+  world_.marks.hit_if(world_.settings.founders > 1, "returns: a founder's name resolves late");
+  world_.network.set_resolvable(late.id(), true);
   change(all);
   settle();
 

@@ -14,8 +14,8 @@
 
 namespace raftkit::testing {
 
-/// Hosts return empty, with an old image, after a recovery or a restore, or from an earlier
-/// cluster. The checks of Raft are off, as for SimImages. Instead, these must hold:
+/// Hosts return empty, at other addresses, with an old image, after a recovery or a restore, or
+/// from another cluster. The checks of Raft are off, as for SimImages. Instead, these must hold:
 /// - R1: A host erases a replica only if its own history has removed it, or if it is set aside.
 /// - R2: A host that has had its chance to hear of a newer history answers only from that.
 /// - R3: A quorum of hosts that have lost nothing serves, and regains all replicas by itself.
@@ -38,6 +38,9 @@ class SimReturns {
   };
 
   void return_empty();
+  void return_as_empty_quorum();
+  void return_at_swapped_addresses();
+  void join_as_other_service();
   void return_to_image();
   void return_after_recovery();
   void return_from_earlier_cluster();

@@ -39,7 +39,7 @@ SimTransport::SimTransport(const Surroundings& around, SimProcess& process, SimT
       process_(process),
       handler_(traffic),
       is_listening_(around.is_listening),
-
+      calls_back_(around.calls_back),
       window_bytes_(around.window_bytes),
       max_message_bytes_(around.max_message_bytes),
       decoder_(kMaxMessageBytes) {}
@@ -118,8 +118,8 @@ void SimTransport::drive(NodeId to) {
   Peer& peer = *found->second;
   for (bool is_busy = true; is_busy;) {
     const auto action = peer.link.poll(now());
-    if (std::holds_alternative<transport::PeerLink::Dial>(action)) {
-      call(to);
+    if (const auto* dial = std::get_if<transport::PeerLink::Dial>(&action)) {
+      call(to, dial->url);
     } else if (std::holds_alternative<transport::PeerLink::HangUp>(action)) {
       hang_up(peer);
     } else {
@@ -142,7 +142,7 @@ void SimTransport::drive(NodeId to) {
   });
 }
 
-void SimTransport::call(NodeId to) {
+void SimTransport::call(NodeId to, const std::string& url) {
   Peer& peer = *peers_.at(to);
   const std::uint64_t attempt = peer.attempt = ++attempts_;
   peer.nonce = random_.next();
@@ -151,14 +151,16 @@ void SimTransport::call(NodeId to) {
   hello.versions = versions();
   hello.process = process_number_;
   hello.founding_digest = base::founding_digest_for(handler_.membership(), to);
-  if (std::ranges::count(peer.link.address().peer_urls, url_of(to)) == 0)
-    return;  // No machine has that address.
+  const auto owner = std::ranges::find_if(
+      directory_, [&](const auto& each) { return network_.is_at(each.first, url); });
+  if (owner == directory_.end() && !network_.is_at(to, url)) return;  // No machine answers there.
+  const NodeId at = owner == directory_.end() ? to : owner->first;
   // Whoever is called answers in its own process; a machine that is cut off does not answer.
-  process_.post(network_.delay(identity_.node, to), [this, to, attempt, hello] {
-    if (network_.is_cut(identity_.node, to) || network_.is_cut(to, identity_.node)) return;
-    if (!network_.has_power(to)) return;
-    const SimTime back = network_.delay(to, identity_.node);
-    const auto called = directory_.find(to);
+  process_.post(network_.delay(identity_.node, at), [this, to, at, attempt, hello] {
+    if (network_.is_cut(identity_.node, at) || network_.is_cut(at, identity_.node)) return;
+    if (!network_.has_power(at)) return;
+    const SimTime back = network_.delay(at, identity_.node);
+    const auto called = directory_.find(at);
     if (called == directory_.end()) {
       process_.post(back, [this, to, attempt] {
         const auto still = peers_.find(to);
@@ -403,7 +405,11 @@ Result<SimTransport::Welcomed> SimTransport::welcome(const transport::Hello& hel
   const auto peer = peers_.find(hello.from);
   if (peer == peers_.end() || peer->second->link.is_removed()) let_go(hello.from);
   if (peer != peers_.end()) {
-    peer->second->link.nudge(now());
+    transport::PeerLink& link = peer->second->link;
+    const bool has_moved = calls_back_ && hello.peer_urls != link.address().peer_urls;
+    link.nudge(
+        now(),
+        has_moved ? transport::CallbackUrls{hello.peer_urls, true} : transport::CallbackUrls());
     drive(hello.from);
   }
   return welcomed;

@@ -40,6 +40,7 @@ class SimTransport final : public Transport, public GroupTransport {
     bool is_listening = true;
     std::size_t window_bytes = std::size_t{1} << 20;  ///< as a socket's buffers
     std::size_t max_message_bytes = 0;
+    bool calls_back = false;  ///< at the URLs that a caller gives
   };
 
   SimTransport(const Surroundings& around, SimProcess& process, SimTap& traffic);
@@ -91,9 +92,6 @@ class SimTransport final : public Transport, public GroupTransport {
   /// How the others learn that this end is gone, when this is destroyed.
   void set_farewell(SimNetwork::Farewell farewell) { farewell_ = farewell; }
 
-  /// Where nodes are reached: "sim:<id>".
-  [[nodiscard]] static std::string url_of(NodeId node) { return "sim:" + to_string(node); }
-
  private:
   static constexpr std::size_t kMaxMessageBytes = std::size_t{8} << 20;
   static constexpr std::size_t kChunkBytes = std::size_t{64} << 10;
@@ -144,7 +142,7 @@ class SimTransport final : public Transport, public GroupTransport {
   using TransferPtr = std::shared_ptr<Transfer>;
 
   // calling
-  void call(NodeId to);
+  void call(NodeId to, const std::string& url);
   void answered(NodeId to, std::uint64_t attempt, Result<Welcomed> answer);
   void drive(NodeId to);
   void send(Peer& peer, Envelope envelope);
@@ -194,6 +192,7 @@ class SimTransport final : public Transport, public GroupTransport {
   SimTap& handler_;
   LocalIdentity identity_;
   bool is_listening_;
+  bool calls_back_;
   GroupHandler* groups_ = nullptr;
   std::size_t window_bytes_;
   std::size_t max_message_bytes_;
