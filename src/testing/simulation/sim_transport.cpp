@@ -406,10 +406,9 @@ Result<SimTransport::Welcomed> SimTransport::welcome(const transport::Hello& hel
   if (peer == peers_.end() || peer->second->link.is_removed()) let_go(hello.from);
   if (peer != peers_.end()) {
     transport::PeerLink& link = peer->second->link;
-    const bool has_moved = calls_back_ && hello.peer_urls != link.address().peer_urls;
-    link.nudge(
-        now(),
-        has_moved ? transport::CallbackUrls{hello.peer_urls, true} : transport::CallbackUrls());
+    const transport::CallbackUrls callback{hello.peer_urls,
+                                           hello.peer_urls != link.address().peer_urls};
+    link.nudge(now(), calls_back_ ? callback : transport::CallbackUrls());
     drive(hello.from);
   }
   return welcomed;
