@@ -113,6 +113,7 @@ class OptionTable {
 /// parse() refuses two likely mistakes in a guarded option: a variable whose value has a # beside a
 /// blank, and a duration in a file that is a number too small to mean nanoseconds. It also names
 /// stray quotes as the cause of a bad value, and knows etcd's special cases by the option's name.
+/// The log shows only the values of guarded options, so do not guard a password.
 ///
 /// Owner: the thread that fills the table, which must outlive this object.
 class GuardedOptions {

@@ -23,6 +23,7 @@
 #include "assembly/listen_probe.hpp"
 #include "base/no_throw.hpp"
 #include "base/text/text.hpp"
+#include "config/guards.hpp"
 #include "control/control.hpp"
 #include "transport/tcp/first_caller.hpp"
 
@@ -191,12 +192,24 @@ class Startup {
  private:
   /// Checks that the listen URLs can be bound and the TLS files can be read. It writes nothing, so
   /// a first start that fails here can be repeated with other options. Errors: address_unavailable
-  /// · those of Tls::open().
+  /// · those of check_guard() and Tls::open().
   [[nodiscard]] Result<void> check_peer_port() const {
     const config::MemberOptions& options = options_.member;
     if (const auto free = probe_listen_urls(config::texts(options.listen_peer_urls)); !free) {
       return Error(free.error().code(),
                    "--listen-peer-urls: " + free.error().message() + note_on_host(options));
+    }
+    // With the default URL, a member has no peers.
+    if (!disk_.exists(path("identity")) &&
+        options.listen_peer_urls != config::MemberOptions().listen_peer_urls) {
+      // A proxy on this machine may do the TLS of an advertised URL.
+      std::vector<config::Url> urls = options.listen_peer_urls;
+      std::ranges::copy_if(options.initial_advertise_peer_urls,
+                           std::back_inserter(urls),
+                           &config::Url::is_encrypted);
+      auto guarded =
+          config::check_guard(config::PortUse::peers, options.peer_tls, "listen-peer-urls", urls);
+      if (!guarded) return guarded;
     }
     if (const auto readable = Tls::open(options.peer_tls.options, null_log_sink()); !readable)
       return in_context("peer TLS", readable.error());

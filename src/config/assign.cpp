@@ -1,6 +1,7 @@
 #include "config/assign.hpp"
 
 #include "base/text/lookalike.hpp"
+#include "base/text/text.hpp"
 
 namespace raftkit::config {
 
@@ -17,6 +18,18 @@ Result<void> assign(const OptionRow& row, std::string_view text) {
   if (assigned || row.option.unit.empty()) return assigned;
   return Error(Errc::invalid_option,
                assigned.error().message() + " (the unit is " + row.option.unit + ")");
+}
+
+bool may_be_secret(const OptionRow& row) {
+  return !row.is_guarded && row.value->type().starts_with("string");
+}
+
+std::string invalid_value(const OptionRow& row, std::string_view text) {
+  return may_be_secret(row) ? "invalid value" : "invalid value " + quoted(text);
+}
+
+std::string logged_value(const OptionRow& row, std::string text) {
+  return row.is_guarded ? std::move(text) : "(hidden)";
 }
 
 }  // namespace raftkit::config

@@ -4,6 +4,7 @@
 
 #include "base/text/text.hpp"
 #include "config/assign.hpp"
+#include "config/guards.hpp"
 #include "config/unknown_name.hpp"
 
 namespace raftkit::config {
@@ -45,12 +46,12 @@ Result<void> assign_variable(const OptionRow& row,
   if (!assigned)
     return Error(
         Errc::invalid_option,
-        "invalid value " + quoted(value) + " for " + variable + ": " + assigned.error().message());
+        invalid_value(row, value) + " for " + variable + ": " + assigned.error().message());
   run.sources[row.option.name] = ValueSource::environment;
   run.notices.push_back({LogLevel::info,
                          "environment_variable_used",
                          "recognized and used environment variable",
-                         {{"variable", variable}, {"value", value}}});
+                         {{"variable", variable}, {"value", logged_value(row, value)}}});
   return {};
 }
 
@@ -100,8 +101,13 @@ Result<void> apply_environment(const OptionTable& table,
   }
   for (const auto& [variable, value] : environment) {
     const bool is_ours = variable.starts_with(table.program().environment_prefix);
-    if (is_ours && recognized.count(variable) == 0)
-      run.notices.push_back(unrecognized(table, variable));
+    if (!is_ours || recognized.contains(variable)) continue;
+    Notice notice = unrecognized(table, variable);
+    const auto meant = look_up(table, flag_name(variable, table.program().environment_prefix));
+    const OptionRow* const row = meant.nearest ? table.find(*meant.nearest) : nullptr;
+    if (row != nullptr && is_security_setting(*row) && !value.empty())
+      return Error(Errc::invalid_option, notice.text + std::string(kNeverIgnored));
+    run.notices.push_back(std::move(notice));
   }
   return {};
 }

@@ -102,7 +102,7 @@ class FlagReader {
     const auto assigned = assign(row, *value);
     if (!assigned)
       return stop(FlagsEnd::malformed,
-                  "invalid value " + quoted(*value) + " for flag -" + row.option.name + ": " +
+                  invalid_value(row, *value) + " for flag -" + row.option.name + ": " +
                       assigned.error().message());
     flags_.given.insert(row.option.name);
   }

@@ -12,7 +12,7 @@ void add_name_and_places(OptionTable& table, MemberOptions& options) {
   table.add({.name = std::string(kConfigFileOption),
              .group = "Member",
              .help = "YAML file to read the options from. If it is set, all other flags and "
-                     "environment variables are ignored."},
+                     "environment variables are ignored, and those for security are refused."},
             bind_plain(options.config_file));
   table.add({.name = "name",
              .group = "Member",

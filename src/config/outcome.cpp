@@ -1,6 +1,7 @@
 #include "raftkit/config_parse.hpp"
 
 #include "base/no_throw.hpp"
+#include "config/assign.hpp"
 
 namespace raftkit::config {
 
@@ -46,7 +47,7 @@ void log_options(LogSink& sink, const OptionTable& table, const Run& run) {
              "option",
              "option in effect",
              {{"name", option.name},
-              {"value", option.value},
+              {"value", logged_value(*table.find(option.name), option.value)},
               {"source", std::string(to_string(option.source))}});
   }
 }

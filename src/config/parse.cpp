@@ -1,8 +1,13 @@
+#include <utility>
+#include <vector>
+
 #include "raftkit/config_parse.hpp"
 
 #include "base/text/text.hpp"
+#include "config/assign.hpp"
 #include "config/environment.hpp"
 #include "config/flags.hpp"
+#include "config/guards.hpp"
 #include "config/limits.hpp"
 #include "config/yaml.hpp"
 
@@ -31,12 +36,30 @@ Notice file_is_used(const std::string& path, const Flags& flags) {
   return notice;
 }
 
+/// Resets all options, and returns the security settings that flags and variables had changed.
+std::vector<std::pair<const OptionRow*, std::string>> take_security_settings(
+    const OptionTable& table, const Environment& environment) {
+  std::vector<std::pair<const OptionRow*, std::string>> taken;
+  for (const OptionRow& row : table.rows()) {
+    std::string given = row.value->text();
+    row.value->reset();
+    if (!is_security_setting(row)) continue;
+    const std::string preset = row.value->text();
+    const auto variable = environment.find(table.environment_variable(row.option.name));
+    if (given == preset && variable != environment.end() && !variable->second.empty())
+      given = assign(row, variable->second) ? row.value->text() : variable->second;
+    row.value->reset();
+    if (given != preset) taken.emplace_back(&row, std::move(given));
+  }
+  return taken;
+}
+
 Result<void> load_file(const OptionTable& table,
                        const std::string& path,
                        const Flags& flags,
+                       const Environment& environment,
                        Run& run) {
-  for (const OptionRow& row : table.rows())
-    row.value->reset();
+  const auto asked = take_security_settings(table, environment);
   const bool is_flag = flags.given.count(std::string(kConfigFileOption)) != 0;
   run.sources[std::string(kConfigFileOption)] =
       is_flag ? ValueSource::flag : ValueSource::environment;
@@ -45,7 +68,17 @@ Result<void> load_file(const OptionTable& table,
     return Error(
         Errc::invalid_option,
         "--" + std::string(kConfigFileOption) + "=" + path + ": " + assigned.error().message());
-  return apply_file(table, path, run);
+  if (auto applied = apply_file(table, path, run); !applied) return applied;
+  for (const auto& [row, text] : asked) {
+    const std::string& name = row->option.name;
+    if (text == row->value->text()) continue;
+    return Error(Errc::invalid_option,
+                 (flags.given.contains(name) ? "--" + name : table.environment_variable(name)) +
+                     " would be ignored, because the configuration file " + quoted(path) +
+                     " replaces all flags and variables: set " + row->option.file_key +
+                     " in the file, or remove this setting");
+  }
+  return {};
 }
 
 Result<void> load(const OptionTable& table,
@@ -53,7 +86,7 @@ Result<void> load(const OptionTable& table,
                   const Environment& environment,
                   Run& run) {
   if (const auto path = config_file_path(table, environment); !path.empty())
-    return load_file(table, path, flags, run);
+    return load_file(table, path, flags, environment, run);
   for (const std::string& name : flags.given)
     run.sources[name] = ValueSource::flag;
   return apply_environment(table, environment, flags, run);

@@ -2,11 +2,13 @@
 
 #include "raftkit/config_tls.hpp"
 
+#include "config/guards.hpp"
+
 namespace raftkit::config {
 
 namespace {
 
-const std::string kGroup = "Security";
+const std::string kGroup(kSecurityGroup);
 
 /// The names of the TLS options for either the peer port or the client port.
 struct Names {
@@ -105,7 +107,56 @@ Notice ignored(const std::string& text) {
   return {LogLevel::warn, "tls_ignored", text};
 }
 
+/// Returns an option that makes the port ask for certificates, or an empty text.
+std::string guard_of(const Names& names, const TlsOptions& options) {
+  if (options.client_cert_auth) return "--" + names.prefix + "client-cert-auth";
+  if (!options.trusted_ca_file.empty()) return "--" + names.prefix + "trusted-ca-file";
+  if (!options.allowed_cns.empty()) return "--" + names.allowed_cn;
+  return options.allowed_hostnames.empty() ? "" : "--" + names.allowed_hostname;
+}
+
+/// The system's CAs issue certificates to anybody.
+bool admits_strangers(const TlsOptions& options) {
+  return options.trusted_ca_file.empty() && options.allowed_cns.empty() &&
+         options.allowed_hostnames.empty();
+}
+
+bool is_on_this_machine(const Url& url) {
+  const std::string& host = url.host();
+  return url.is_unix() || host == "localhost" || host == "::1" ||
+         (host.starts_with("127.") && is_ip_literal(host));
+}
+
 }  // namespace
+
+Result<void> check_no_bypass(const std::string& guard,
+                             std::string_view listen_option,
+                             std::span<const Url> urls) {
+  const bool has_tls = std::ranges::any_of(urls, &Url::is_encrypted);
+  const auto open = std::ranges::find_if(urls, [has_tls](const Url& url) {
+    return !url.is_encrypted() && !(has_tls && is_on_this_machine(url));
+  });
+  if (open == urls.end()) return {};
+  return unusable(guard + " asks for a certificate, but --" + std::string(listen_option) + "=" +
+                  open->text() + " lets in any caller without one: use an https URL, or remove " +
+                  guard);
+}
+
+Result<void> check_guard(PortUse use,
+                         const PortTls& port,
+                         std::string_view listen_option,
+                         std::span<const Url> urls) {
+  const Names& names = names_of(use);
+  const std::string guard = guard_of(names, port.options);
+  const std::string remedy = ": set --" + names.prefix + "trusted-ca-file to their CA";
+  if (guard.empty() && !port.options.crl_file.empty())
+    return unusable("--" + names.crl_file + " would keep nobody out, because " + names.others +
+                    " need no certificate" + remedy);
+  if (use == PortUse::peers && !port.options.cert_file.empty() && admits_strangers(port.options) &&
+      std::ranges::any_of(urls, &Url::is_encrypted))
+    return unusable("--peer-cert-file would let any caller join the members" + remedy);
+  return guard.empty() ? Result<void>() : check_no_bypass(guard, listen_option, urls);
+}
 
 void add_port_tls(OptionTable& table, PortUse use, PortTls& port) {
   const GuardedOptions guarded(table);
@@ -170,10 +221,17 @@ Result<void> complete_port_tls(PortUse use,
     run.notices.push_back(
         ignored("--" + names.prefix + "auto-tls is ignored because --" + cert + " is set"));
   }
-  if (encrypted == urls.end() && !urls.empty() && port.is_usable())
+  auto guarded = check_guard(use, port, listen_option, urls);
+  // Members with data pass through http URLs on their way to TLS. Startup refuses a new member.
+  const bool is_on_its_way = use == PortUse::peers && !admits_strangers(options);
+  if (!guarded && !is_on_its_way) return guarded;
+  if (!guarded) {
+    run.notices.push_back(ignored(guarded.error().message()));
+  } else if (encrypted == urls.end() && !urls.empty() && port.is_usable()) {
     run.notices.push_back(ignored(
         "--" + std::string(listen_option) + " has no https URL, so " + names.others +
         " connect without encryption although TLS is configured: use https URLs to enable TLS"));
+  }
   return {};
 }
 

@@ -12,6 +12,7 @@
 #include "config/assign.hpp"
 #include "config/encoding.hpp"
 #include "config/go_values.hpp"
+#include "config/guards.hpp"
 #include "config/misplaced_key.hpp"
 #include "config/unknown_name.hpp"
 #include "config/yaml_scalar.hpp"
@@ -193,14 +194,32 @@ Result<void> apply_entry(const OptionRow& row, const Entry& entry, Run& run) {
     const auto time = parse_duration(entry.node.Scalar());
     if (time && (*time % unit).count() == 0) text = std::to_string(*time / unit);
   }
+  if (!text && may_be_secret(row))
+    text = Error(Errc::invalid_option,
+                 "must be " + std::string(expectation(type)) + ": put text in quotes");
   auto assigned = text ? assign(row, *text) : Result<void>(text.error());
   if (!assigned)
     return Error(Errc::invalid_option,
                  "line " + std::to_string(entry.node.Mark().line + 1) + ": " + entry.key +
-                     (text ? ": invalid value " + quoted(*text) + ": " : " ") +
+                     (text ? ": " + invalid_value(row, *text) + ": " : " ") +
                      assigned.error().message());
   run.sources[row.option.name] = ValueSource::file;
   return {};
+}
+
+/// Returns whether an ignored key asks for a security setting, or a key in the map below it does.
+bool has_security_setting(const OptionTable& table,
+                          const std::string& key,
+                          const YAML::Node& node,
+                          int levels = 2) {
+  const bool asks =
+      node.IsScalar() ? !node.Scalar().empty() && node.Scalar() != "false" : node.size() > 0;
+  if (asks && resembles_security_setting(table, key)) return true;
+  return levels > 0 && node.IsMap() && std::any_of(node.begin(), node.end(), [&](const auto& pair) {
+           return pair.first.IsScalar() &&
+                  has_security_setting(
+                      table, lower_case(pair.first.Scalar()), pair.second, levels - 1);
+         });
 }
 
 Result<void> apply_entries(const OptionTable& table,
@@ -219,7 +238,11 @@ Result<void> apply_entries(const OptionTable& table,
         std::any_of(table.rows().begin(), table.rows().end(), [&](const OptionRow& row) {
           return is_key_of(row, entry.key);
         });
-    if (!is_known) run.notices.push_back(unrecognized(table, path, entry));
+    if (is_known) continue;
+    Notice notice = unrecognized(table, path, entry);
+    if (has_security_setting(table, entry.key, entry.node))
+      return Error(Errc::invalid_option, notice.text + std::string(kNeverIgnored));
+    run.notices.push_back(std::move(notice));
   }
   return {};
 }
@@ -228,7 +251,13 @@ Result<void> apply_text(const OptionTable& table,
                         const std::string& path,
                         const std::string& text,
                         Run& run) try {
-  const YAML::Node document = YAML::Load(text);
+  const std::vector<YAML::Node> documents = YAML::LoadAll(text);
+  for (std::size_t later = 1; later < documents.size(); ++later) {
+    if (has_security_setting(table, "---", documents[later]))
+      return Error(Errc::invalid_option,
+                   "only the part before a second --- line is read" + std::string(kNeverIgnored));
+  }
+  const YAML::Node document = documents.empty() ? YAML::Node() : documents.front();
   if (auto checked = check_quotes(text, document); !checked) return checked;
   if (!document.IsDefined() || document.IsNull()) {
     run.notices.push_back({LogLevel::warn,

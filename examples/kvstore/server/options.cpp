@@ -33,18 +33,27 @@ Result<void> check_client_tls(ServerOptions& options, config::Run& run) {
   const std::array others = {
       config::ListenOption{"listen-client-http-urls", options.listen_client_http_urls},
       config::ListenOption{"listen-metrics-urls", options.listen_metrics_urls}};
+  // Metrics may be open beside guarded keys, and a witness has no keys.
+  config::PortTls open{{}, options.client_tls.auto_tls};
+  open.options.cert_file = tls.cert_file;
+  open.options.key_file = tls.key_file;
   for (const config::ListenOption& other : others) {
     config::Run unused;  // it is said once
-    if (auto good = config::complete_port_tls(
-            config::PortUse::clients, options.client_tls, other.name, other.urls, unused);
-        !good)
-      return good;
+    auto good =
+        config::complete_port_tls(config::PortUse::clients, open, other.name, other.urls, unused);
+    if (!good) return good;
   }
-  return config::complete_port_tls(config::PortUse::clients,
-                                   options.client_tls,
-                                   "listen-client-urls",
-                                   options.listen_client_urls,
-                                   run);
+  std::vector<config::Url> urls = options.listen_client_urls;
+  std::ranges::copy(options.listen_client_http_urls, std::back_inserter(urls));
+  auto good = config::complete_port_tls(config::PortUse::clients,
+                                        options.member.witness ? open : options.client_tls,
+                                        options.listen_client_http_urls.empty()
+                                            ? "listen-client-urls"
+                                            : "listen-client-urls or --listen-client-http-urls",
+                                        urls,
+                                        run);
+  options.client_tls.auto_tls = open.auto_tls;
+  return good;
 }
 
 Result<void> check_client_urls(ServerOptions& options, config::Run& run) {

@@ -61,6 +61,35 @@ TEST_CASE("A variable of a program's own option may have a number sign", "[confi
   CHECK(shop.backup_file == text);
 }
 
+TEST_CASE("Neither the log nor an error shows the text of a program's own option", "[config]") {
+  Shop shop;
+  std::string password;
+  shop.table.add_flag("password", "Of the database.", config::bind_plain(password));
+  class Lines final : public LogSink {
+   public:
+    [[nodiscard]] bool enabled(LogLevel /*level*/) const override { return true; }
+    void write(const LogRecord& record) override {
+      for (const LogField& field : record.fields)
+        text += field.value + " ";
+    }
+    std::string text;
+  } log;
+
+  const auto run = std::get<Run>(
+      parse(shop.table, {}, {{"SHOP_PASSWORD", "471147114711"}, {"SHOP_NAME", "north"}}));
+  log_notices(log, run.notices);
+  log_options(log, shop.table, run);
+
+  CHECK_THAT(log.text, Catch::Contains("north"));
+  for (const std::string& text : {log.text,
+                                  shop.outcome({{"SHOP_PASSWORD", "471147114711 "}}),
+                                  shop.outcome_of_file("password: 471147114711"),
+                                  shop.outcome_of_file("password: '471147114711 '")}) {
+    CHECK_THAT(text, Catch::Contains("password", Catch::CaseSensitive::No));
+    CHECK_THAT(text, !Catch::Contains("471147114711"));
+  }
+}
+
 TEST_CASE("A variable of raftkit's option may not have a comment", "[config]") {
   const Shop shop;
   const std::string variable =

@@ -252,6 +252,7 @@ TEST_CASE("Notices and chosen options are logged once there is a log", "[config]
   std::string name = "default";
   raftkit::config::OptionTable table({"server", ""});
   std::string left_alone = "default";
+  const raftkit::config::GuardedOptions guarded(table);
   table.add({"name", "Member", "Its name."}, bind(name));
   table.add({"other", "Member", "Not set."}, bind(left_alone));
   Run result = std::get<Run>(parse(table, {}, {{"ETCD_NAME", "a"}}));
