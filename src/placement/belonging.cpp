@@ -28,6 +28,20 @@ std::string difference(const ServiceMark& cluster, const ServiceMark& own) {
   return {};
 }
 
+/// Returns why a new host would carry the cluster's data in clear text, or an empty text.
+std::string lack_of_tls(const HostList& list, const Member& self) {
+  const auto is_plain = [](const std::string& url) { return !url.starts_with("https://"); };
+  const auto has_plain = [&](const auto& each) {
+    return std::ranges::any_of(each.second.member.peer_urls, is_plain);
+  };
+  const auto url = std::ranges::find_if(self.peer_urls, is_plain);
+  if (url == self.peer_urls.end() || list.hosts.empty() ||
+      std::ranges::any_of(list.hosts, has_plain))
+    return {};
+  return "all hosts of the cluster use https, but this one advertises " + *url +
+         ". Use https in --listen-peer-urls and --initial-advertise-peer-urls";
+}
+
 }  // namespace
 
 Greeting Greeting::parse(const std::string& text) {
@@ -113,25 +127,26 @@ Belonging::Standing Belonging::standing_of(const HostList& list, const HostRepor
 Belonging::Verdict Belonging::on_list(const HostList& list, const Directory& own) {
   if (is_final() || (own.origin != 0 && list.origin != 0 && list.origin != own.origin)) return {};
   StoreId listed;
-  if (list.hosts.contains(host_)) {
-    listed = list.hosts.at(host_).member.store;
-  } else if (own.is_unclaimed() && list.former_founders.contains(host_)) {
-    listed = list.former_founders.at(host_).store;
+  if (list.hosts.contains(self_.id)) {
+    listed = list.hosts.at(self_.id).member.store;
+  } else if (own.is_unclaimed() && list.former_founders.contains(self_.id)) {
+    listed = list.former_founders.at(self_.id).store;
   } else if (own.origin == 0 && !own.has_replicas) {
     difference_ = difference(list.service, service_);
+    if (difference_.empty()) difference_ = lack_of_tls(list, self_);
     if (!difference_.empty()) standing_ = Standing::stranger;
   }
   on_listed(listed, own);
   if (is_final()) return {};
   // During an upgrade, a twin may be the first to answer. Data belong to the list that has them.
-  const bool has_directory = list.hosts.contains(host_) && listed == store_;
+  const bool has_directory = list.hosts.contains(self_.id) && listed == self_.store;
   return {true, own.origin == 0 && list.origin != 0 && (has_directory || !own.has_replicas)};
 }
 
 void Belonging::on_listed(StoreId listed, const Directory& own) {
   if (is_final()) return;
   standing_ = Standing::member;
-  if (listed != StoreId{0} && listed != store_)
+  if (listed != StoreId{0} && listed != self_.store)
     standing_ = own.is_unclaimed() ? Standing::twin : Standing::replaced;
 }
 

@@ -49,7 +49,7 @@ class Belonging {
     member,
     replaced,  ///< The list has this host with another directory, until the coordinator mends that.
     twin,      ///< Its replicas are those of a second founding. That lasts until the host stops.
-    stranger,  ///< It is new, and the cluster runs another service. That lasts as long.
+    stranger,  ///< It is new, and its options do not fit the cluster. That lasts as long.
     contested,  ///< It is its cluster's only host, and a foreign one calls it.
   };
   /// What the data directory holds now.
@@ -76,8 +76,8 @@ class Belonging {
   /// Returns what the coordinator makes of the directory that has sent a report.
   [[nodiscard]] static Standing standing_of(const HostList& list, const HostReport& report);
 
-  Belonging(NodeId host, StoreId store, ServiceMark service)
-      : host_(host), store_(store), service_(std::move(service)) {}
+  Belonging(Member self, ServiceMark service)
+      : self_(std::move(self)), service_(std::move(service)) {}
 
   /// A list has come that is newer than the host's.
   [[nodiscard]] Verdict on_list(const HostList& list, const Directory& own);
@@ -96,8 +96,7 @@ class Belonging {
     return standing_ == Standing::twin || standing_ == Standing::stranger;
   }
 
-  NodeId host_;
-  StoreId store_;
+  Member self_;
   ServiceMark service_;
   Standing standing_ = Standing::member;
   bool is_contested_ = false;

@@ -197,7 +197,7 @@ class Site {
   const Rules rules_;
   std::uint64_t now_ = 0;
   bool is_stopping_ = false;
-  Belonging belonging_{self_.member.id, self_.member.store, setup_.service};
+  Belonging belonging_{self_.member, setup_.service};
   bool has_found_other_cluster_ = false;
   bool is_clone_ = false;
   HostList addresses_ = setup_.addresses;

@@ -12,6 +12,21 @@ using placement::Greeting;
 using placement::ServiceMark;
 using Standing = Belonging::Standing;
 
+TEST_CASE("A new host with an http URL joins only while some listed host has one") {
+  const std::string listed = GENERATE("http://b:1", "https://b:1");
+  const std::string own = GENERATE("http://c:1", "https://c:1");
+  const std::uint64_t origin = GENERATE(0U, 7U);
+  placement::HostList list{.version = {}, .origin = 7};
+  list.hosts[NodeId{1}].member.peer_urls = {"https://a:1"};
+  list.hosts[NodeId{2}].member.peer_urls = {listed};
+  Belonging belonging({.id = NodeId{3}, .peer_urls = {own}}, {});
+
+  const bool joins = belonging.on_list(list, {origin}).takes_list;
+
+  CHECK(joins == (origin != 0 || listed == "http://b:1" || own == "https://c:1"));
+  CHECK(joins == (belonging.refusal().find(own) == std::string::npos));
+}
+
 TEST_CASE("A list decides whose data a directory holds") {
   constexpr NodeId host{1};
   constexpr std::uint64_t own = 10;
@@ -49,7 +64,7 @@ TEST_CASE("A list decides whose data a directory holds") {
     const Member member{.id = host, .store = StoreId{*each.listed}};
     (each.is_former_founder ? list.former_founders[host] : list.hosts[host].member) = member;
   }
-  Belonging belonging(host, StoreId{own}, {1, each.program});
+  Belonging belonging({.id = host, .store = StoreId{own}}, {1, each.program});
 
   CHECK(belonging.on_list(list, each.directory) == each.verdict);
 
