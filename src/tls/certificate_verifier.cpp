@@ -53,6 +53,13 @@ bool append_ca_of_same_name(X509_STORE_CTX* store) {
 
 }  // namespace
 
+bool Rules::revoke(X509& certificate) const {
+  return std::ranges::any_of(crls, [&](const CrlPtr& crl) {
+    X509_REVOKED* entry = nullptr;
+    return X509_CRL_get0_by_cert(crl.get(), &entry, &certificate) == 1;
+  });
+}
+
 bool is_issued_by(X509& certificate, const X509& issuer) {
   if (!names_as_issuer(certificate, issuer)) return false;
   // A signature that does not match is no error of the connection.
@@ -91,12 +98,7 @@ bool CertificateVerifier::verify(bool is_good, X509_STORE_CTX* store) {
 
 std::optional<CertificateVerifier::Rejection> CertificateVerifier::check_any(
     X509& certificate) const {
-  // By issuer and serial number, however old the CRL is: an expired one is better than none.
-  for (const CrlPtr& crl : rules_->crls) {
-    X509_REVOKED* entry = nullptr;
-    if (X509_CRL_get0_by_cert(crl.get(), &entry, &certificate) == 1)
-      return Rejection{X509_V_ERR_CERT_REVOKED, "certificate revoked"};
-  }
+  if (rules_->revoke(certificate)) return Rejection{X509_V_ERR_CERT_REVOKED, "certificate revoked"};
   // As in Go, the extended key usage counts and the key usage does not. Without the extension all
   // bits are set.
   const std::uint32_t wanted = server_ ? XKU_SSL_SERVER : XKU_SSL_CLIENT;

@@ -15,6 +15,9 @@ struct Rules {
   std::vector<std::string> allowed_cns;
   std::vector<std::string> allowed_hostnames;
   std::vector<CrlPtr> crls;
+
+  /// It compares the issuer and the serial number, however old a CRL is.
+  [[nodiscard]] bool revoke(X509& certificate) const;
 };
 
 /// Compares the issuer name and verifies the signature. Key identifiers are ignored: many

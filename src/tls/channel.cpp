@@ -60,6 +60,7 @@ void Channel::await_input(Then then) {
 
 error_code Channel::receive() {
   if (!socket_.is_open()) return asio::error::operation_aborted;
+  if (is_revoked_) return asio::error::connection_aborted;
   const auto room = session_.input_room();
   const auto count = ::recv(socket_.native_handle(), room.data(), room.size(), MSG_DONTWAIT);
   const int error = count < 0 ? errno : 0;
@@ -77,11 +78,29 @@ void Channel::post(Handler handler, const error_code& failed) {
 
 void Channel::async_handshake(std::function<void(Result<void>)> done) {
   shake_hands([this, done = std::move(done)](error_code failed, std::size_t) {
-    if (!failed) return done({});
+    if (!failed) {
+      const auto* const chain = SSL_get0_verified_chain(session_.connection());
+      for (int i = 0; i < sk_X509_num(chain); ++i) {
+        if (X509_up_ref(sk_X509_value(chain, i)) == 1) chain_.emplace_back(sk_X509_value(chain, i));
+      }
+      if (newer_rules_ != nullptr) review(newer_rules_);
+      if (!is_revoked_) return done({});
+      return done(Error(Errc::malformed, "its certificate has just been revoked"));
+    }
     const Error error = failure_of(failed);
     if (!is_reason(failed, SSL_R_HTTP_REQUEST)) return done(error);
     answer_plain_http([done, error] { done(error); });
   });
+}
+
+/// The owner's pending operations fail, so it closes the socket as after any lost connection.
+void Channel::review(std::shared_ptr<const Rules> rules) {
+  newer_rules_ = std::move(rules);
+  if (std::ranges::none_of(chain_, [&](const auto& each) { return newer_rules_->revoke(*each); }))
+    return;
+  is_revoked_ = true;
+  error_code ignored;
+  socket_.shutdown(Socket::shutdown_both, ignored);
 }
 
 void Channel::shake_hands(Handler handler) {
@@ -227,7 +246,7 @@ CertificatePtr Channel::certificate() const {
 }
 
 std::size_t Channel::read(std::span<std::byte> room, error_code& failed) {
-  while (true) {
+  while (!is_revoked_) {
     if (const Session::Step step = session_.read(room)) {
       failed = step->failed;
       return step->count;
@@ -235,11 +254,13 @@ std::size_t Channel::read(std::span<std::byte> room, error_code& failed) {
     session_.on_received(wire_->read_wire(session_.input_room(), failed));
     if (failed) return 0;
   }
+  failed = asio::error::connection_aborted;
+  return 0;
 }
 
 std::size_t Channel::write(std::span<const std::byte> bytes, error_code& failed) {
   bytes = bytes.first(std::min(bytes.size(), kWriteBytes));
-  failed = session_.write(bytes);
+  failed = is_revoked_ ? error_code(asio::error::connection_aborted) : session_.write(bytes);
   for (std::span rest(session_.output()); !rest.empty() && !failed;)
     rest = rest.subspan(wire_->write_wire(rest, failed));
   session_.output().clear();

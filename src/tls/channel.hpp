@@ -1,6 +1,7 @@
 // One end of a TLS connection: a socket and its TLS session.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -42,6 +43,9 @@ class Channel : public std::enable_shared_from_this<Channel> {
   void unwatch() { on_watched_ = nullptr; }
   [[nodiscard]] bool has_ended() const { return has_ended_; }
   void end();
+  /// Ends the connection if `rules` revoke a certificate of the other side. Call it on the
+  /// executor, also after use_wire().
+  void review(std::shared_ptr<const Rules> rules);
 
   [[nodiscard]] Socket& socket() { return socket_; }
   [[nodiscard]] const Socket& socket() const { return socket_; }
@@ -80,6 +84,9 @@ class Channel : public std::enable_shared_from_this<Channel> {
   Socket socket_;
   Session session_;
   PatientWire* wire_ = nullptr;
+  std::vector<CertificatePtr> chain_;         ///< of the other side, once it is verified
+  std::shared_ptr<const Rules> newer_rules_;  ///< than those of the handshake
+  std::atomic<bool> is_revoked_ = false;
 
   bool is_sending_ = false;
   std::vector<std::byte> sending_;  ///< taken from the session, whose output may grow meanwhile

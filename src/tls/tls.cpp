@@ -1,7 +1,9 @@
 // The implementation of Tls: makes channels, and decides when the files are checked.
 #include <chrono>
 #include <optional>
+#include <vector>
 
+#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include "raftkit/stream.hpp"
@@ -20,7 +22,7 @@ using Socket = boost::asio::ip::tcp::socket;
 
 /// How soon new connections use a new certificate.
 constexpr std::chrono::seconds kLookInterval{1};
-/// How soon the log and the metrics show it, or an expiry, if there is no new connection.
+/// How soon a new CRL, the log and the metrics follow, if there is no new connection.
 constexpr std::chrono::seconds kCheckInterval{5};
 
 WallTime wall_clock_now() {
@@ -35,10 +37,10 @@ class Settings final : public Tls, public std::enable_shared_from_this<Settings>
   Result<void> read() { return store_.open(wall_clock_now()); }
 
   std::shared_ptr<Channel> accepted(Socket socket) override {
-    return std::make_shared<Channel>(std::move(socket), fresh_credentials());
+    return track(std::make_shared<Channel>(std::move(socket), fresh_credentials()));
   }
   std::shared_ptr<Channel> opened(Socket socket, const std::string& host) override {
-    return std::make_shared<Channel>(std::move(socket), fresh_credentials(), host);
+    return track(std::make_shared<Channel>(std::move(socket), fresh_credentials(), host));
   }
 
   void start_checks(const boost::asio::any_io_executor& executor) override {
@@ -49,12 +51,39 @@ class Settings final : public Tls, public std::enable_shared_from_this<Settings>
   void stop_checks() override { timer_.reset(); }
 
  private:
+  struct Tracked {
+    std::weak_ptr<Channel> channel;
+    boost::asio::any_io_executor executor;
+  };
+
+  std::shared_ptr<Channel> track(std::shared_ptr<Channel> channel) {
+    if (channels_.size() == channels_.capacity()) {
+      std::erase_if(channels_, [](const Tracked& each) { return each.channel.expired(); });
+      channels_.reserve(2 * channels_.size());
+    }
+    channels_.push_back({channel, channel->socket().get_executor()});
+    return channel;
+  }
+
+  void refresh() {
+    const std::shared_ptr<const Rules> before = store_.current()->rules;
+    store_.refresh(wall_clock_now());
+    const std::shared_ptr<const Rules>& rules = store_.current()->rules;
+    if (rules == before || rules->crls.empty()) return;
+    for (const Tracked& each : channels_) {
+      if (each.channel.expired()) continue;
+      boost::asio::post(each.executor, [weak = each.channel, rules] {
+        if (const auto channel = weak.lock()) channel->review(rules);
+      });
+    }
+  }
+
   const Credentials& fresh_credentials() {
     // Of the defaults alone, which name no file that could be unusable.
     if (store_.current() == nullptr) (void)read();
     if (const auto now = Clock::now(); now >= next_look_) {
       next_look_ = now + kLookInterval;
-      store_.refresh(wall_clock_now());
+      refresh();
     }
     return *store_.current();
   }
@@ -65,12 +94,13 @@ class Settings final : public Tls, public std::enable_shared_from_this<Settings>
       if (cancelled) return;
       const auto self = weak.lock();
       if (self == nullptr || !self->timer_) return;
-      self->store_.refresh(wall_clock_now());
+      self->refresh();
       self->await_check();
     });
   }
 
   CredentialStore store_;
+  std::vector<Tracked> channels_;
   Clock::time_point next_look_ = Clock::now() + kLookInterval;
   std::optional<boost::asio::steady_timer> timer_;
 };
