@@ -96,7 +96,7 @@ def pages_of_other_sites(cluster):
     start_alone(cluster, cors="https://ui.example:443")
     header = "Access-Control-Allow-Origin"
     expect_equal("for a site that may", get(place, Origin="https://ui.example")[1][header], "https://ui.example")
-    expect_equal("for one that may not", get(place, Origin="https://evil.example")[1][header], None)
+    expect_equal("for one that may not", get(place, Origin="https://evil.example")[0], 403)
 
 
 def two_learners(cluster):

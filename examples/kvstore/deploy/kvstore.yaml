@@ -226,9 +226,9 @@
 # Trusted CA bundle (PEM). With it, clients of the status page need a certificate.
 #status-trusted-ca-file: ""
 
-# Comma-separated origins (URLs) whose web pages may call this server from a browser (CORS). *
-# allows all origins.
-#cors: "*"
+# Comma-separated origins (URLs) whose web pages may call this server from a browser (CORS).
+# Requests from other pages are refused. * allows all origins.
+#cors: ""
 
 # Comma-separated host names that HTTP requests without TLS may use in their Host header. This
 # protects against DNS rebinding. * allows all names.

@@ -24,8 +24,10 @@ bool contains(const std::vector<std::string>& texts, std::string_view text) {
 
 }  // namespace
 
-HttpAccess::HttpAccess(std::vector<std::string> hosts, std::vector<raftkit::config::Url> origins)
-    : hosts_(std::move(hosts)), origins_(raftkit::config::texts(origins)) {
+HttpAccess::HttpAccess(std::vector<std::string> hosts,
+                       std::vector<std::string> origins,
+                       std::vector<std::string> own_names)
+    : hosts_(std::move(hosts)), origins_(std::move(origins)), own_names_(std::move(own_names)) {
   std::erase(hosts_, "");
   if (contains(hosts_, "*")) hosts_.clear();
 }
@@ -37,13 +39,17 @@ bool HttpAccess::admits(std::string_view host) const {
 }
 
 std::string HttpAccess::allowed_origin(std::string_view origin) const {
-  if (origins_.empty()) return "*";
+  if (contains(origins_, "*")) return "*";
   return contains(origins_, with_port(origin)) ? std::string(origin) : std::string();
 }
 
 bool HttpAccess::admits_page(std::string_view origin, std::string_view host) const {
-  return origin.empty() || origin.ends_with("://" + std::string(host)) ||
-         !allowed_origin(origin).empty();
+  if (origin.empty() || !allowed_origin(origin).empty()) return true;
+  if (!origin.ends_with("://" + std::string(host))) return false;
+  const std::string whole = with_port(origin);
+  const auto own = raftkit::config::split_host_port(whole.substr(whole.find("://") + 3));
+  return own && (raftkit::config::is_ip_literal(own->host) || own->host == "localhost" ||
+                 contains(own_names_, own->host) || contains(hosts_, own->host));
 }
 
 }  // namespace kvstore

@@ -12,9 +12,12 @@ namespace kvstore {
 /// Implements --host-whitelist and --cors. Immutable.
 class HttpAccess {
  public:
-  HttpAccess() = default;  ///< Allows all hosts and origins.
-  /// An empty list allows all hosts or all origins. A "*" among `hosts` also allows all hosts.
-  HttpAccess(std::vector<std::string> hosts, std::vector<raftkit::config::Url> origins);
+  HttpAccess() = default;  ///< Allows all hosts, and no foreign origin.
+  /// An empty list of `hosts`, or a "*" in it, allows all hosts. A "*" among `origins` allows all
+  /// origins. `own_names` are the host names that this server advertises.
+  HttpAccess(std::vector<std::string> hosts,
+             std::vector<std::string> origins,
+             std::vector<std::string> own_names = {});
 
   /// Whether the Host header `host`, which may have a port, is allowed. This protects against DNS
   /// rebinding, where the header has the name of the attacker's site.
@@ -22,13 +25,15 @@ class HttpAccess {
   /// Returns the value of Access-Control-Allow-Origin for a request from `origin`. An empty string
   /// means that only same-origin pages may read the response.
   [[nodiscard]] std::string allowed_origin(std::string_view origin) const;
-  /// Whether a web page from `origin` may open a WebSocket to this server, which it calls `host`.
-  /// Clients other than browsers send no origin, or the server's own.
+  /// Whether a web page from `origin` may call this server, which it names `host`. Clients other
+  /// than browsers send no origin, or the server's own. After a DNS rebinding a foreign page does
+  /// the same, so the name must be one that a stranger cannot own.
   [[nodiscard]] bool admits_page(std::string_view origin, std::string_view host) const;
 
  private:
   std::vector<std::string> hosts_;
   std::vector<std::string> origins_;
+  std::vector<std::string> own_names_;
 };
 
 }  // namespace kvstore

@@ -20,23 +20,28 @@ constexpr std::chrono::nanoseconds kLongestInterval = std::chrono::hours(24 * 36
 /// The value of --cors: "*" or comma-separated URLs.
 class Origins final : public config::OptionValue {
  public:
-  explicit Origins(std::vector<config::Url>& origins) : urls_(config::bind(origins)) {}
+  explicit Origins(std::vector<std::string>& origins) : origins_(origins) {}
 
-  [[nodiscard]] std::string_view type() const override { return urls_->type(); }
-  [[nodiscard]] config::FileType file_type() const override { return urls_->file_type(); }
+  [[nodiscard]] std::string_view type() const override { return list_->type(); }
+  [[nodiscard]] config::FileType file_type() const override { return list_->file_type(); }
   [[nodiscard]] Result<void> set(std::string_view text) override {
-    if (text != kAll && !text.empty()) return urls_->set(text);
-    reset();
-    return {};
+    list_->reset();
+    auto parsed = text == kAll || text.empty() ? Result<void>() : list_->set(text);
+    origins_ = text == kAll ? std::vector{std::string(kAll)} : config::texts(urls_);
+    return parsed;
   }
   [[nodiscard]] std::string text() const override {
-    const std::string text = urls_->text();
-    return text.empty() ? std::string(kAll) : text;
+    return origins_.empty() || origins_.front() != kAll ? list_->text() : origins_.front();
   }
-  void reset() override { urls_->reset(); }
+  void reset() override {
+    list_->reset();
+    origins_.clear();
+  }
 
  private:
-  std::unique_ptr<config::OptionValue> urls_;
+  std::vector<std::string>& origins_;
+  std::vector<config::Url> urls_;
+  std::unique_ptr<config::OptionValue> list_ = config::bind(urls_);
 };
 
 /// A list that is a comma-separated string in a configuration file too, not a YAML list.
@@ -87,11 +92,12 @@ void add_http_options(config::OptionTable& table, ServerOptions& options) {
              .group = "Member",
              .help = "Also serve the gRPC API as JSON over HTTP, under /v3/ on the client URLs."},
             config::bind(options.enable_grpc_gateway));
-  table.add({.name = "cors",
-             .group = "Security",
-             .help = "Comma-separated origins (URLs) whose web pages may call this server from a "
-                     "browser (CORS). * allows all origins."},
-            std::make_unique<Origins>(options.origins));
+  table.add(
+      {.name = "cors",
+       .group = "Security",
+       .help = "Comma-separated origins (URLs) whose web pages may call this server from a "
+               "browser (CORS). Requests from other pages are refused. * allows all origins."},
+      std::make_unique<Origins>(options.origins));
   table.add({.name = "host-whitelist",
              .group = "Security",
              .help = "Comma-separated host names that HTTP requests without TLS may use in their "

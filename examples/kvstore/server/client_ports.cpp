@@ -130,7 +130,10 @@ void ClientPorts::start(const Methods& methods, Readers& readers, Pages pages) {
   site_.pages = std::move(pages);
   site_.pages["/version"] = constant_page(
       {boost::beast::http::status::ok, kJsonType, version_json(options_.reported_version)});
-  site_.access = HttpAccess(options_.host_whitelist, options_.origins);
+  site_.access = HttpAccess(options_.host_whitelist,
+                            options_.origins,
+                            raftkit::config::hosts(options_.advertise_client_urls));
+  metrics_site_.access = HttpAccess({}, options_.origins);
   if (options_.enable_grpc_gateway) site_.gateway = gateway_.get();
   for (const auto& listener : listeners_)
     listener->start(tls_);

@@ -189,16 +189,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// Hands the connection over to a WebSocket.
   void upgrade(const std::string& path) {
     const auto& request = parser_->get();
-    auto refused = host_refusal(site_, request, peer_);
-    // Browsers apply no CORS rules to a WebSocket, so the server has to.
-    if (!refused && !site_.access.admits_page(text_of(request[http::field::origin]),
-                                              text_of(request[http::field::host]))) {
-      refused = HttpAnswer{
-          http::status::forbidden,
-          kTextType,
-          "Requests from the origin '" + std::string(request[http::field::origin]) +
-              "' are not allowed. To allow them, add that origin to the server's --cors.\n"};
-    }
+    auto refused = access_refusal(site_, request, peer_);
     if (!refused) refused = site_.gateway->refusal(path);
     if (refused) return make_reply(false)->answer(*std::move(refused));
     accept_websocket(stream_,

@@ -21,9 +21,9 @@ class Http1Reply final : public HttpReply, public std::enable_shared_from_this<H
   /// The properties of the request that shape the response.
   struct Form {
     bool is_http10 = false;
-    bool is_head = false;              ///< The client wants only the headers.
-    std::string allowed_origin = "*";  ///< HttpAccess::allowed_origin()
-    bool keeps_alive = true;           ///< another request may follow
+    bool is_head = false;             ///< The client wants only the headers.
+    std::string allowed_origin = {};  ///< HttpAccess::allowed_origin()
+    bool keeps_alive = true;          ///< another request may follow
     std::function<void(Request)> release_request = nullptr;
   };
 

@@ -51,16 +51,25 @@ std::vector<http2::Field> fields_of(const HttpAnswer& answer, const std::string&
   return fields;
 }
 
-std::optional<HttpAnswer> host_refusal(const HttpSite& site,
-                                       const HttpRequest& request,
-                                       const HttpPeer& peer) {
+std::optional<HttpAnswer> access_refusal(const HttpSite& site,
+                                         const HttpRequest& request,
+                                         const HttpPeer& peer) {
   const std::string_view host = text_of(request[http::field::host]);
-  if (peer.is_encrypted || site.access.admits(host)) return std::nullopt;
+  if (!peer.is_encrypted && !site.access.admits(host)) {
+    return HttpAnswer{
+        http::status::misdirected_request,
+        kTextType,
+        "The host name '" + std::string(host) +
+            "' is not allowed. To allow it, add it to the server's --host-whitelist.\n"};
+  }
+  // A browser sends some requests without asking, so it is not enough to hide the answer.
+  const std::string_view origin = text_of(request[http::field::origin]);
+  if (site.access.admits_page(origin, host)) return std::nullopt;
   return HttpAnswer{
-      http::status::misdirected_request,
+      http::status::forbidden,
       kTextType,
-      "The host name '" + std::string(host) +
-          "' is not allowed. To allow it, add it to the server's --host-whitelist.\n"};
+      "Requests from the origin '" + std::string(origin) +
+          "' are not allowed. To allow them, add that origin to the server's --cors.\n"};
 }
 
 void route(const HttpSite& site,
@@ -68,7 +77,7 @@ void route(const HttpSite& site,
            HttpRequest request,
            const HttpPeer& peer,
            const std::shared_ptr<HttpReply>& reply) {
-  if (auto refused = host_refusal(site, request, peer)) return reply->answer(*std::move(refused));
+  if (auto refused = access_refusal(site, request, peer)) return reply->answer(*std::move(refused));
   // What browsers ask before they ask, and load balancers to see whether a server is there.
   if (request.method() == http::verb::options)
     return reply->answer({http::status::ok, kTextType, ""});

@@ -35,11 +35,11 @@ struct HttpPeer {
 [[nodiscard]] std::vector<http2::Field> fields_of(const HttpAnswer& answer,
                                                   const std::string& allowed_origin);
 
-/// Returns the error response if `site` does not allow the request's host. With TLS any host is
-/// allowed, because the client has checked the certificate.
-[[nodiscard]] std::optional<HttpAnswer> host_refusal(const HttpSite& site,
-                                                     const HttpRequest& request,
-                                                     const HttpPeer& peer);
+/// Returns the error response if `site` does not allow the request's host or origin. With TLS any
+/// host is allowed, because the client has checked the certificate.
+[[nodiscard]] std::optional<HttpAnswer> access_refusal(const HttpSite& site,
+                                                       const HttpRequest& request,
+                                                       const HttpPeer& peer);
 /// Answers `request` as serve_http() describes. `path` is its decoded path.
 void route(const HttpSite& site,
            const std::string& path,

@@ -42,7 +42,7 @@ struct ServerOptions {
   std::vector<raftkit::config::Url> listen_client_http_urls;
   std::uint64_t max_learners = 1;
   ConnectionRules connections;
-  std::vector<raftkit::config::Url> origins;  ///< empty: all
+  std::vector<std::string> origins;  ///< URLs, or "*"
   std::vector<std::string> host_whitelist = {"*"};
   std::chrono::nanoseconds watch_progress_interval = std::chrono::minutes(10);
   std::uint64_t max_watcher_bytes = std::uint64_t{128} << 20;

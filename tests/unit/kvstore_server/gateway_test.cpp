@@ -423,8 +423,7 @@ TEST_CASE("A WebSocket is subject to the rules for hosts and for pages", "[kvsto
   Echo::Log log;
   Gateway server;
   server.methods.add("/etcdserverpb.Watch/Watch", Rule::anyone, echo(log));
-  server.site.access =
-      HttpAccess({host}, raftkit::config::parse_url_list("http://listed:80").value());
+  server.site.access = HttpAccess({host}, {"http://listed:80"});
   HttpClientConnection client(server.io, server.site);
   client.send_last(upgrade_to(path, head));
   client.read();

@@ -109,7 +109,7 @@ TEST_CASE("An HTTP/2 request that cannot be served is told why", "[kvstore][serv
 
 TEST_CASE("The rules for hosts hold over HTTP/2", "[kvstore][server][http]") {
   Site server;
-  server.site.access = HttpAccess({"db"}, raftkit::config::parse_url_list("http://a.b:80").value());
+  server.site.access = HttpAccess({"db"}, {"http://a.b:80"});
   CHECK(server.status(server.request("GET", "/health")) == "421");
   CHECK(server.status(server.request("POST", "/v3/kv/put", "{}", {{"host", "db"}})) == "421");
   CHECK(server.calls.empty());
@@ -117,15 +117,15 @@ TEST_CASE("The rules for hosts hold over HTTP/2", "[kvstore][server][http]") {
 
 TEST_CASE("The rules for origins hold over HTTP/2", "[kvstore][server][http]") {
   Site server;
-  server.site.access = HttpAccess({"db"}, raftkit::config::parse_url_list("http://a.b:80").value());
+  server.site.access = HttpAccess({"db"}, {"http://a.b:80"});
   const auto allowed_origin = [&](const std::string& origin) {
     const auto id =
         server.request("GET", "/health", "", {{":authority", "db:2379"}, {"origin", origin}});
-    REQUIRE(server.status(id) == "200");
-    return server.field(id, "access-control-allow-origin");
+    const std::string status = server.status(id);
+    return status + server.field(id, "access-control-allow-origin");
   };
-  CHECK(allowed_origin("http://a.b") == "http://a.b");
-  CHECK(allowed_origin("http://c.d").empty());
+  CHECK(allowed_origin("http://a.b") == "200http://a.b");
+  CHECK(allowed_origin("http://c.d") == "403");
 }
 
 TEST_CASE("A port for HTTP alone calls no method for a gRPC request", "[kvstore][server][http]") {

@@ -100,20 +100,31 @@ TEST_CASE("A host that the server is not known by is refused", "[kvstore][server
   CHECK(HttpAccess({"a", "*"}, {}).admits("b"));
 }
 
-TEST_CASE("Pages of other sites may read what is served only if they are listed",
-          "[kvstore][server][http]") {
+TEST_CASE("Pages of other sites are served only if they are listed", "[kvstore][server][http]") {
   const std::string header = "Access-Control-Allow-Origin: ";
   const auto get = [&](const std::string& origin, const HttpAccess& access) {
     return answer_to("GET /version HTTP/1.1\r\nHost: a\r\nOrigin: " + origin + "\r\n\r\n", access);
   };
-  CHECK_THAT(get("http://a.b", {}), Catch::Contains(header + "*\r\n"));
+  CHECK_THAT(get("http://a.b", {}), Catch::StartsWith("HTTP/1.1 403") && !Catch::Contains(header));
+  CHECK_THAT(get("http://a.b", {{}, {"*"}}), Catch::Contains(header + "*\r\n"));
 
-  const HttpAccess access(
-      {}, raftkit::config::parse_url_list("http://a.b:80,https://c.d:443,http://[::1]:80").value());
+  const HttpAccess access({}, {"http://a.b:80", "https://c.d:443", "http://[::1]:80"});
   for (const std::string origin : {"http://a.b", "https://c.d", "http://a.b:80", "http://[::1]"})
     CHECK_THAT(get(origin, access), Catch::Contains(header + origin));
   for (const std::string origin : {"https://a.b", "http://a.b:8080", "null", ""})
     CHECK_THAT(get(origin, access), !Catch::Contains(header));
+}
+
+TEST_CASE("The server's own origin is admitted only under a name that no stranger can own",
+          "[kvstore][server][http]") {
+  const HttpAccess access({}, {}, {"db.example"});
+  for (const std::string host :
+       {"10.0.0.1:2379", "[::1]:2379", "[::1]", "localhost:1", "db.example"})
+    CHECK(access.admits_page("http://" + host, host));
+  CHECK_FALSE(access.admits_page("http://rebound.example:2379", "rebound.example:2379"));
+  CHECK_FALSE(access.admits_page("http://localhost:8080", "localhost:2379"));
+  CHECK_FALSE(access.admits_page("null", "localhost:2379"));
+  CHECK(access.admits_page("", "rebound.example:2379"));
 }
 
 TEST_CASE("Of a target, the path counts", "[kvstore][server][http]") {
