@@ -18,6 +18,8 @@ INVALID_MANAGEMENT = error(INVALID_ARGUMENT, "invalid auth management")
 NOT_ENABLED = error(FAILED_PRECONDITION, "authentication is not enabled")
 TOO_LONG = Verdict(UNKNOWN, "bcrypt: password length exceeds 72 bytes")
 # Hashes of the password "hashed".
+EMPTY = Verdict(INVALID_ARGUMENT, "kvstore: the password is empty; give one, or add the user with --no-password")
+EMPTY_HASH = "$2b$04$NsOZsqlijDMM8iDoxtj0uOJrIyeByBEtX6YNMufwH/dUL5m1bLXFW"
 BCRYPT_HASH = "$2b$04$NsOZsqlijDMM8iDoxtj0uONFdleqF3w3htLL5CkSpWC0EWhHNCmhW"
 MD5_HASH = "$1$saltsalt$/akFEfPALf0TtzNsXfWEG/"
 DES_HASH = "abFKYiDO7xYQI"
@@ -191,19 +193,15 @@ def only_72_bytes_of_a_password_count_and_nul_is_refused(auth):
             client.expect(wanted, "Authenticate", name=name, password=password)
 
 
-def empty_password_logs_in_and_is_warned_of(auth):
+def empty_password_is_refused(auth):
     # CVE-2020-15115
     auth.start()
-    for member in (auth.follower, auth.leader):
-        for client in auth.clients(auth.root_token, [member]):
-            name = f"empty-{member}-{client.protocol}"
-            client.must("UserAdd", name=name)
-            client.must("Authenticate", name=name)
-            client.expect(LOGIN_FAILED, "Authenticate", name=name, password="word")
-            if not any(name in line for line in auth.log_lines(member, "auth_empty_password")):
-                raise Failed(f"member {member} does not warn of the empty password of {name}")
-            client.must("UserChangePassword", name=name)  # As in etcd 3.5, this disables the login.
-            client.expect(LOGIN_FAILED, "Authenticate", name=name)
+    for client in auth.clients(auth.root_token):
+        for fields in {}, {"hashedPassword": encoded(EMPTY_HASH)}:
+            client.expect(EMPTY, "UserAdd", name="empty", **fields)
+            client.expect(EMPTY, "UserChangePassword", name="root", **fields)
+    auth.root.must("UserAdd", name="empty", options={"no_password": True})
+    auth.root.expect(LOGIN_FAILED, "Authenticate", name="empty")
 
 
 def failed_login_does_not_tell_its_cause(auth):
@@ -237,7 +235,7 @@ def hashed_password_counts_only_as_bcrypt_in_a_change_without_a_password(auth):
 
 CASES = [users_and_roles_are_managed_alike_with_auth_off_and_on, auth_is_enabled_only_with_a_root_user_who_then_stays,
          missing_empty_or_reversed_permission_is_refused, only_72_bytes_of_a_password_count_and_nul_is_refused,
-         empty_password_logs_in_and_is_warned_of, failed_login_does_not_tell_its_cause,
+         empty_password_is_refused, failed_login_does_not_tell_its_cause,
          hashed_password_counts_only_as_bcrypt_in_a_change_without_a_password]
 
 if __name__ == "__main__":

@@ -22,6 +22,7 @@ struct Caller {
   std::string user = {};
   std::uint64_t token_revision = 0;  ///< The auth revision at which the token was issued.
   std::string_view flaw = {};        ///< A literal that tells the log why the token is bad.
+  bool has_empty_password = false;   ///< The token may only change its user's password.
 
   [[nodiscard]] static Caller server() { return {.kind = Kind::server}; }
 };

@@ -4,8 +4,6 @@
 #include <chrono>
 #include <string>
 
-#include "auth/policy.hpp"
-
 namespace kvstore {
 
 namespace {
@@ -13,7 +11,7 @@ namespace {
 constexpr std::size_t kStormSeconds = 3;
 constexpr std::size_t kSecondsBetweenStormLines = 60;
 
-/// Keys are any bytes, and a label must be UTF-8.
+/// Keys are any bytes, and the log must be UTF-8.
 std::string as_ascii(std::string text) {
   std::ranges::replace_if(
       text, [](char each) { return each < ' ' || each > '~'; }, '?');
@@ -62,12 +60,11 @@ void ReadStorms::report_heaviest() {
   const auto& [source, records] =
       *std::ranges::max_element(all, {}, &ScanHistory::Records::value_type::second);
   const std::uint64_t per_second = records / kStormSeconds;
-  // Anyone may read the metrics.
-  const bool is_secret = context_.state_machine.policy()->is_enabled();
+  // Anyone may read the metrics, so only the log has the prefix.
   heaviest_ = metrics_.temporary_gauge(
       {"kvstore_read_storm_keys_per_second",
        "While reads queue up, the keys that the heaviest client reads from one prefix.",
-       {{"client", source.address}, {"prefix", is_secret ? "" : as_ascii(source.prefix)}}});
+       {{"client", source.address}}});
   heaviest_->Set(static_cast<double>(per_second));
 
   if (ticks_until_log_ > 0) return;

@@ -13,12 +13,15 @@ namespace {
 
 class ImportedServer : public LoneServer {
  public:
-  ImportedServer() {
-    static const std::string hash = auth::hash_password("secret", auth::kMinBcryptCost).value();
+  explicit ImportedServer(bool is_password_empty = false) {
+    static const std::string secret = auth::hash_password("secret", auth::kMinBcryptCost).value();
+    const std::string hash =
+        is_password_empty ? auth::hash_password("", auth::kMinBcryptCost).value() : secret;
     context().bcrypt_cost = auth::kMinBcryptCost;
     EtcdFile file;
     file.enable_auth(8);
     file.add_user("root", hash, {"root"});
+    file.add_user("other", hash, {});
     must(import_into(machine, file.snapshot()));
   }
 
@@ -51,6 +54,28 @@ TEST_CASE("Only the first successful login after an import proposes a secret", "
   (void)server.wait_for(server.ask_login());
 
   CHECK(server.proposals == 1);
+  CHECK(server.try_put() == StatusCode::ok);
+}
+
+TEST_CASE("A stored empty password logs in only to change itself", "[kvstore][auth]") {
+  ImportedServer server(true);
+  const auto try_change = [&](const std::string& user) {
+    etcdserverpb::AuthUserChangePasswordRequest request;
+    request.set_name(user);
+    request.set_password("secret");
+    return server
+        .refusal_of(server.ask<etcdserverpb::AuthUserChangePasswordResponse>(
+            "/etcdserverpb.Auth/UserChangePassword", request))
+        .code;
+  };
+  server.token = server.wait_for(server.ask_login("")).token();
+
+  CHECK(server.try_put() == StatusCode::unauthenticated);
+  CHECK(try_change("other") == StatusCode::permission_denied);
+  CHECK(try_change("root") == StatusCode::ok);
+  CHECK(try_change("root") != StatusCode::ok);
+
+  server.token = server.wait_for(server.ask_login()).token();
   CHECK(server.try_put() == StatusCode::ok);
 }
 

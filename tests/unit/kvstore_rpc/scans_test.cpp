@@ -259,7 +259,7 @@ TEST_CASE("A long read ends when its client leaves, and is remembered as long", 
   }
 }
 
-TEST_CASE("The metrics name the client and the prefix of a storm while it lasts",
+TEST_CASE("The metrics name the client of a storm while it lasts, but not the prefix",
           "[kvstore][rpc]") {
   LoneServer server;
   boost::asio::io_context io;
@@ -276,9 +276,8 @@ TEST_CASE("The metrics name the client and the prefix of a storm while it lasts"
 
   io.run_one();
   io.run_one();
-  CHECK_THAT(
-      metrics.text(),
-      Catch::Contains(R"(kvstore_read_storm_keys_per_second{client="10.0.0.7",prefix="/p??/"})"));
+  CHECK_THAT(metrics.text(),
+             Catch::Contains(R"(kvstore_read_storm_keys_per_second{client="10.0.0.7"})"));
 
   held.reset();
   server.run_until([&] { return readers.waiting_scans() == 0; });

@@ -112,8 +112,9 @@ bool verify_password(std::string_view password, std::string_view hash, int dummy
                                  hash.substr(kBcryptChecksumOffset));
 }
 
-std::uint32_t password_tag(std::string_view hash) {
-  return raftkit::crc32c(std::as_bytes(std::span(hash))) | 1U;
+std::uint32_t password_tag(std::string_view hash, bool is_empty) {
+  const std::uint32_t odd = raftkit::crc32c(std::as_bytes(std::span(hash))) | 1U;
+  return is_empty ? odd << 1U : odd;
 }
 
 }  // namespace kvstore::auth

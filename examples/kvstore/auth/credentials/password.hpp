@@ -36,7 +36,7 @@ inline constexpr std::size_t kMaxPasswordBytes = 72;
                                    int dummy_cost);
 
 /// Returns a number other than 0 that differs for each new hash. It says nothing about the
-/// password, because the hash is salted.
-[[nodiscard]] std::uint32_t password_tag(std::string_view hash);
+/// password, because the hash is salted. But a login with the empty password gets another number.
+[[nodiscard]] std::uint32_t password_tag(std::string_view hash, bool is_empty = false);
 
 }  // namespace kvstore::auth

@@ -84,29 +84,44 @@ std::optional<Status> password_refusal(std::string_view password) {
   return std::nullopt;
 }
 
-/// Hashes the request's password on the worker, unless it has only a hash, and passes the hash to
-/// `then`.
+/// Hashes the request's password on the worker, or checks the hash that it has instead, and passes
+/// the hash to `then`.
 template <class Unary, class Then>
 void with_password_hash(const ServiceContext& context,
                         PasswordWorker& worker,
                         const std::shared_ptr<Unary>& call,
                         Then then) {
+  std::optional<std::string> given;
   if (call->request.password().empty() && !call->request.hashedpassword().empty()) {
-    const auto given = auth::decode_password_hash(call->request.hashedpassword());
-    if (given) return then(*given);
-    return call->finish({StatusCode::invalid_argument,
-                         "kvstore: hashedPassword must be a bcrypt hash, encoded in base64"});
+    given = auth::decode_password_hash(call->request.hashedpassword());
+    if (!given)
+      return call->finish({StatusCode::invalid_argument,
+                           "kvstore: hashedPassword must be a bcrypt hash, encoded in base64"});
   }
   if (auto refused = password_refusal(call->request.password()))
     return call->finish(*std::move(refused));
+  // An empty hash stands for an empty password.
   const auto hash = std::make_shared<raftkit::Result<std::string>>(raftkit::Errc::overloaded);
   PasswordWorker::Job job = {
-      .work = [hash,
-               password = call->request.password(),
-               cost = context.bcrypt_cost] { *hash = auth::hash_password(password, cost); },
+      .work =
+          [hash, given, password = call->request.password(), cost = context.bcrypt_cost] {
+            if (!password.empty()) {
+              *hash = auth::hash_password(password, cost);
+            } else {
+              // A costlier hash would hold up all logins. If it is empty, its logins can do
+              // nothing.
+              const bool is_empty = !given || (given->substr(4, 2) <= "14" &&
+                                               auth::verify_password("", *given, cost));
+              *hash = is_empty ? std::string() : *given;
+            }
+          },
       .done =
           [call, hash, then](bool /*has_run*/) {
-            *hash ? then(**hash) : call->finish(to_status(hash->error()));
+            if (!*hash) return call->finish(to_status(hash->error()));
+            if (!(*hash)->empty()) return then(**hash);
+            call->finish({StatusCode::invalid_argument,
+                          "kvstore: the password is empty; give one, or add the user with "
+                          "--no-password"});
           },
       .is_given_up = [call] { return call->is_over(); }};
   boost::asio::dispatch(call->executor(), [&worker, call, job = std::move(job)]() mutable {
@@ -128,13 +143,6 @@ void add_user(const ServiceContext& context,
     propose_auth_change(context, call, std::move(command));
   };
   if (request.options().no_password()) return add("");
-  if (request.password().empty() && request.hashedpassword().empty()) {
-    context.log->log(raftkit::LogLevel::warn,
-                     "auth_empty_password",
-                     "a user is added with an empty password, so anybody can log in as this user; "
-                     "set a password, or add the user with --no-password",
-                     {{"user", request.name()}});
-  }
   with_password_hash(context, worker, call, add);
 }
 
@@ -148,8 +156,9 @@ void change_password(const ServiceContext& context,
     changed.set_hash(hash);
     propose_auth_change(context, call, std::move(command));
   };
-  // As in etcd, the user cannot log in after a change to no password at all.
-  if (call->request.password().empty() && call->request.hashedpassword().empty()) return change("");
+  const auth::Caller& caller = call->untyped()->caller();
+  if (caller.has_empty_password && caller.user != call->request.name())
+    return call->finish(to_status(RequestError::permission_denied));
   with_password_hash(context, worker, call, change);
 }
 

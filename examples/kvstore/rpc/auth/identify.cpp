@@ -19,8 +19,9 @@ Identification with_genuine_token(const auth::Policy& policy, auth::Claims claim
   const bool is_tagged = claims.password_tag != 0;
   const bool is_ahead = is_tagged && claims.revision > policy.settings.revision();
   const StoredUser* user = policy.find_user(claims.user);
+  const bool is_empty = is_tagged && claims.password_tag % 2 == 0;
   if (is_ahead || (is_tagged && user != nullptr &&
-                   auth::password_tag(user->password_hash()) != claims.password_tag)) {
+                   auth::password_tag(user->password_hash(), is_empty) != claims.password_tag)) {
     // Only an imported user can be that old.
     if (user != nullptr && user->credentials_revision() <= before_any_user)
       return {{.kind = auth::Caller::Kind::bad_token, .flaw = "the token is of another password"},
@@ -29,7 +30,8 @@ Identification with_genuine_token(const auth::Policy& policy, auth::Claims claim
   }
   return {{.kind = auth::Caller::Kind::token,
            .user = std::move(claims.user),
-           .token_revision = claims.revision},
+           .token_revision = claims.revision,
+           .has_empty_password = is_empty},
           is_ahead};
 }
 
@@ -49,9 +51,12 @@ std::string_view without_scheme(std::string_view token) {
 
 Identification identify(const ServiceContext& context, const Call& call) {
   const std::string_view token = call.metadata("token");
-  return identify(context,
-                  {token.empty() ? call.metadata("authorization") : token,
-                   call.client_info().certificate_name});
+  Identification found = identify(context,
+                                  {token.empty() ? call.metadata("authorization") : token,
+                                   call.client_info().certificate_name});
+  if (found.caller.has_empty_password && call.path() != "/etcdserverpb.Auth/UserChangePassword")
+    return {with_bad_token("the user's password is empty, so the token can only change it")};
+  return found;
 }
 
 Identification identify(const ServiceContext& context, RequestMemory::Credentials shown) {

@@ -165,7 +165,8 @@ void Logins::issue(const std::shared_ptr<LoginCall>& call, auth::PolicyPtr polic
         const auto token =
             context.tokens->issue({call->request.name(),
                                    policy->settings.revision(),
-                                   auth::password_tag(hash_of(*policy, call->request.name()))},
+                                   auth::password_tag(hash_of(*policy, call->request.name()),
+                                                      call->request.password().empty())},
                                   policy->settings.secret(),
                                   std::chrono::system_clock::now());
         if (!token) return call->finish({StatusCode::unknown, token.error().message()});
