@@ -1,4 +1,4 @@
-# The sharded word count in any namespace. docs/deployment.md says what to change for your own program.
+# The sharded word count in any namespace. docs/deployment.md creates its Secret, and says what to change for your own program.
 
 # This Service gives each host a DNS name, and its own name stands for all hosts. They must find each other before they can be ready.
 apiVersion: v1
@@ -12,7 +12,7 @@ spec:
     - {name: peer, port: 2380, targetPort: peer}
     - {name: status, port: 2390, targetPort: status}
 ---
-# Whoever reaches the peer port can change the data, so only the hosts may.
+# Only the hosts need the peer port.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: {name: word-count}
@@ -39,9 +39,10 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: word-count}
 spec:
-  replicas: 3  # Raise it to grow. Retire a host before you lower it.
+  replicas: 3  # Raise it here to grow, because each `kubectl apply` restores this number. Retire a host before you lower it.
   serviceName: word-count-peers
   podManagementPolicy: Parallel  # The first host cannot become ready alone.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}  # A rolling update would ignore the disruption budget.
   selector:
     matchLabels: {app.kubernetes.io/name: word-count}
   template:
@@ -69,14 +70,17 @@ spec:
             - sharded-word-count
             - --name=$(POD)
             - --data-dir=$(RAFTKIT_DATA_DIR)
-            - --listen-peer-urls=http://0.0.0.0:2380
+            - --listen-peer-urls=https://0.0.0.0:2380
             - --listen-status-urls=http://0.0.0.0:2390
-            - --initial-advertise-peer-urls=http://$(POD).$(DOMAIN):2380
+            - --initial-advertise-peer-urls=https://$(POD).$(DOMAIN):2380
             # These three found the cluster, and all other pods join. Neither line changes when the cluster grows.
-            - "--initial-cluster=word-count-0=http://word-count-0.$(DOMAIN):2380,\
-                                 word-count-1=http://word-count-1.$(DOMAIN):2380,\
-                                 word-count-2=http://word-count-2.$(DOMAIN):2380"
-            - --find-hosts=http://$(DOMAIN):2380
+            - "--initial-cluster=word-count-0=https://word-count-0.$(DOMAIN):2380,\
+                                 word-count-1=https://word-count-1.$(DOMAIN):2380,\
+                                 word-count-2=https://word-count-2.$(DOMAIN):2380"
+            - --find-hosts=https://$(DOMAIN):2380
+            - --peer-cert-file=/tls/tls.crt
+            - --peer-key-file=/tls/tls.key
+            - --peer-trusted-ca-file=/tls/tls.crt
           stdin: true  # The example takes its words from `kubectl attach -i`.
           env:
             - name: POD
@@ -109,6 +113,10 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: tls, mountPath: /tls, readOnly: true}
+      volumes:
+        - name: tls
+          secret: {secretName: word-count-peers, defaultMode: 0440}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

@@ -1,4 +1,5 @@
 """Runs the pods that Kubernetes' scheduler has placed, and reports their state, as the kubelets of all nodes would."""
+import base64
 import contextlib
 import time
 from collections.abc import Callable
@@ -63,11 +64,21 @@ class Kubelet(Pods):
         sources = (each["configMapRef"] for each in spec["containers"][0].get("envFrom", []))
         if any(each["name"] not in self.config_maps and not each.get("optional") for each in sources):
             return False
-        volumes = {each["name"]: self.bound_volume(each["persistentVolumeClaim"]["claimName"]) for each in spec["volumes"]}
+        volumes = {each["name"]: self._unpack(each["secret"]["secretName"]) if "secret" in each
+                   else self.bound_volume(each["persistentVolumeClaim"]["claimName"]) for each in spec["volumes"]}
         self.running[name] = self._start_pod(name, spec, volumes)
         self._started[name] = time.monotonic()
         self._unpublished.add(name)
         return True
+
+    def _unpack(self, secret: str) -> str:
+        """Returns the name of a volume with the Secret's files."""
+        folder = self.volume(secret)
+        if not folder.exists():
+            folder.mkdir(parents=True)
+            for name, content in self._server.request("GET", f"{API}/secrets/{secret}")["data"].items():
+                (folder / name).write_bytes(base64.b64decode(content))
+        return secret
 
     def _report(self, name: str, pod: Object) -> None:
         status = self.running[name].process.poll()

@@ -12,15 +12,17 @@ import sys
 import threading
 import time
 
-from controllers import Site, run_test  # It puts the folders of the other modules on the path.
+from controllers import FILES, Site, run_test  # It puts the folders of the other modules on the path.
 
 from harness import pages
 from harness.api_client import expect_equal
 from harness.cases import Failed, expect, title
+from pods import NAMESPACE
 from runtime import Container, Runtime
 
 WORDS = [f"word{number}" for number in range(40)]
 ANSWER_SECONDS = 60
+STEPS = pages.blocks("docs/deployment.md")
 
 
 def ask(container: Container, line: str) -> str:
@@ -82,21 +84,34 @@ class ServiceSite(Site):
             "word-count-1"].execute("raftkit-ctl", "wait", "--timeout=1").stdout)
 
 
-def installation(site: ServiceSite) -> None:
-    site.run("kubectl apply --filename kubernetes.yaml")
+def installation_without_tls(site: ServiceSite) -> None:
+    site.run("cp kubernetes.yaml sample.yaml; sed 's/https:/http:/; /--peer-.*-file/d' sample.yaml >kubernetes.yaml")
+    domain = f"word-count-peers.{NAMESPACE}.svc"
+    site.run(f"names='DNS:*.{domain},DNS:{domain}'\n" + STEPS["create the certificate"] + "\n" + STEPS["install the pods"])
 
 
-def rolling_update(site: ServiceSite) -> None:
+def update(site: ServiceSite) -> None:
     before = site.ready()
     site.kubelet.before_stop = site.check_stop
-    site.run("kubectl set env statefulset word-count ETCD_LOG_LEVEL=info; kubectl rollout status statefulset word-count")
+    site.run(f"kubectl apply --filename kubernetes.yaml; APP=word-count {FILES}/restart.sh")
     site.kubelet.before_stop = lambda name: None
     expect_equal("the pods that were not replaced", before.items() & site.ready().items(), set())
 
 
+def first_pass_to_tls(site: ServiceSite) -> None:
+    site.run("sed 's/https:/http:/' sample.yaml >kubernetes.yaml")
+    update(site)
+
+
+def second_pass_to_tls(site: ServiceSite) -> None:
+    site.run("cp sample.yaml kubernetes.yaml")
+    update(site)
+
+
 def growing_to_five(site: ServiceSite) -> None:
     site.size = 5
-    site.run("kubectl scale statefulset word-count --replicas 5")
+    site.edit("replicas: 3", "replicas: 5")
+    site.run("kubectl apply --filename kubernetes.yaml")
 
 
 def the_first_pod_loses_its_volume(site: ServiceSite) -> None:
@@ -119,7 +134,8 @@ def try_service(directory: pathlib.Path) -> None:
     site = ServiceSite(directory)
     load = Load(site)
     load.start()
-    for step in installation, rolling_update, growing_to_five, the_first_pod_loses_its_volume, all_pods_restart_with_new_addresses:
+    for step in (installation_without_tls, first_pass_to_tls, second_pass_to_tls, growing_to_five, the_first_pod_loses_its_volume,
+                 all_pods_restart_with_new_addresses):
         began, counted = time.monotonic(), load.least.total()
         step(site)
         site.settle()

@@ -82,6 +82,8 @@ def inside(options: argparse.Namespace) -> int:
     containers.must("ip", "link", "add", "hosts", "up", "type", "bridge")
     checkout = pathlib.Path(options.directory, "checkout")
     shutil.copytree(pages.ROOT / SAMPLES, checkout / SAMPLES)
+    names = ",".join(f"DNS:{name}" for name in containers.ADDRESSES)
+    subprocess.run(["bash", "-ec", f"names={names}\n" + pages.blocks("docs/deployment.md")["create the certificate"]], cwd=checkout, check=True)
     (checkout / "build/release/bin").mkdir(parents=True)
     for program in PROGRAMS:
         shutil.copy(pathlib.Path(options.programs, program), checkout / "build/release/bin")

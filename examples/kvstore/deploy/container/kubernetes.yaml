@@ -21,7 +21,7 @@ spec:
     - {name: peer, port: 2380, targetPort: peer}
     - {name: metrics, port: 2381, targetPort: metrics}
 ---
-# Whoever reaches the peer port can change the data, so only members may.
+# Whoever reaches the peer port can change the data, so only members may. Only this namespace reaches the keys.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: {name: kvstore}
@@ -29,7 +29,10 @@ spec:
   podSelector:
     matchLabels: {app.kubernetes.io/name: kvstore}
   ingress:
-    - ports: [{port: 2379}, {port: 2381}]
+    - ports: [{port: 2381}]
+    - ports: [{port: 2379}]
+      from:
+        - podSelector: {}  # all pods of this namespace
     - ports: [{port: 2380}]
       from:
         - podSelector:

@@ -2,6 +2,7 @@
 # Restarts the members in kubectl's current namespace one at a time, so that they use the StatefulSet's newest template.
 # It evicts the pods, so the disruption budget protects the quorum, also against a drain at the same time.
 # usage: restart.sh [SECONDS]     It gives up if one member takes longer than that (default: 900).
+# The variable APP selects other pods than kvstore's, by their label app.kubernetes.io/name.
 set -euo pipefail
 patience=${1:-900}
 readiness='{.status.conditions[?(@.type=="Ready")].status}'
@@ -29,7 +30,7 @@ retry() {
 }
 
 # Members that are not ready come first, because the budget lets no other one stop.
-pods=$(kubectl get pods --selector app.kubernetes.io/name=kvstore \
+pods=$(kubectl get pods --selector app.kubernetes.io/name="${APP:-kvstore}" \
   --output "jsonpath={range .items[*]}ready=$readiness {.metadata.namespace} {.metadata.name} {.metadata.uid}{'\n'}{end}" | LC_ALL=C sort)
 while read -r _ namespace pod uid; do
   echo "restarting ${pod:?the current namespace has no members}"
