@@ -98,6 +98,8 @@ void SimTransport::set_peers(std::vector<PeerAddress> peers) {
       if (known != peers_.end()) hang_up(*known->second);
       peers_[id] = std::make_unique<Peer>(
           transport::PeerLink(*address, link_options_, random_.next(), now()));
+      if (calls_back_ && callers_.contains(id))
+        peers_[id]->link.nudge(now(), callers_.at(id).callback);
     }
   }
   // Not from inside this call: what follows is told to the handler.
@@ -400,15 +402,13 @@ Result<SimTransport::Welcomed> SimTransport::welcome(const transport::Hello& hel
       if (still != callers_.end() && still->second.stream == weak.lock()) drop_caller(from);
     });
   };
+  if (calls_back_) caller.callback = {hello.peer_urls, true};
   Welcomed welcomed{answer, caller.stream};
   callers_.insert_or_assign(hello.from, std::move(caller));
   const auto peer = peers_.find(hello.from);
   if (peer == peers_.end() || peer->second->link.is_removed()) let_go(hello.from);
   if (peer != peers_.end()) {
-    transport::PeerLink& link = peer->second->link;
-    const transport::CallbackUrls callback{hello.peer_urls,
-                                           hello.peer_urls != link.address().peer_urls};
-    link.nudge(now(), calls_back_ ? callback : transport::CallbackUrls());
+    peer->second->link.nudge(now(), callers_.at(hello.from).callback);
     drive(hello.from);
   }
   return welcomed;

@@ -60,6 +60,9 @@ class SimTransport final : public Transport, public GroupTransport {
   /// Sends a frame, as valid as any, whose message is over the limit. False: not connected.
   bool announce_too_much(NodeId to, std::uint32_t choice);
   [[nodiscard]] bool sends_snapshot() const { return !transfers_.empty(); }
+  [[nodiscard]] const PeerAddress& address_of(NodeId peer) const {
+    return peers_.at(peer)->link.address();
+  }
   /// What waits for its turn on the connection to this node.
   [[nodiscard]] std::size_t all_queued_bytes(NodeId to) const {
     const auto peer = peers_.find(to);
@@ -133,6 +136,7 @@ class SimTransport final : public Transport, public GroupTransport {
     wire::FrameParser parser;
     SimTime last_received{0};
     std::optional<SimTime> leaves_at = {};  // it is no peer any more
+    transport::CallbackUrls callback = {};
   };
   struct Welcomed {
     transport::Welcome welcome;

@@ -25,6 +25,7 @@ std::vector<NodeId> PeerSet::set(std::vector<PeerAddress> addresses) {
     const auto peer = factory_(std::move(address));
     peers_.emplace(node, peer);
     peer->start();
+    if (const auto early = early_callbacks_.extract(node)) peer->nudge(early.mapped());
   }
   return removed;
 }
@@ -46,7 +47,10 @@ void PeerSet::send(std::span<Envelope> envelopes) {
 }
 
 void PeerSet::nudge(NodeId node, const CallbackUrls& callback) {
-  if (const auto at = peers_.find(node); at != peers_.end()) at->second->nudge(callback);
+  constexpr std::size_t most_remembered = 1'024;
+  if (find(node) != nullptr) return peers_.at(node)->nudge(callback);
+  if (early_callbacks_.size() >= most_remembered) early_callbacks_.clear();
+  early_callbacks_[node] = callback;
 }
 
 void PeerSet::close() {

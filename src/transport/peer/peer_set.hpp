@@ -49,6 +49,7 @@ class PeerSet {
   ContextPtr context_;
   Factory factory_;
   std::map<NodeId, std::shared_ptr<PeerDriver>> peers_;
+  std::map<NodeId, CallbackUrls> early_callbacks_;  ///< of callers that were no peers yet
 };
 
 }  // namespace raftkit::transport

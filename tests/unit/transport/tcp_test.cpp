@@ -352,6 +352,22 @@ TEST_CASE("A peer that advertises a new address is called there, and its move is
   CHECK(one->reports().back().moved_to == url);
 }
 
+TEST_CASE("A caller's new address counts although it becomes a peer only after its call",
+          "[transport][tcp]") {
+  TcpFixture fixture;
+  const auto one = fixture.node(1);
+  const auto two = advertising_node(fixture);
+  two->set_peers({one.get()});
+  two->await_connected(*one);
+
+  one->run([&](Transport& transport) {
+    transport.set_peers({{NodeId{2}, {"http://127.0.0.1:1"}}});
+  });
+
+  one->await_connected(*two);
+  CHECK_FALSE(two->was_reported(*one, PeerState::disconnected, Errc::peer_unreachable));
+}
+
 TEST_CASE("A connection goes back to the peer's recorded address when that answers",
           "[transport][tcp]") {
   TcpFixture fixture;
