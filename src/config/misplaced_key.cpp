@@ -74,7 +74,7 @@ bool resembles_security_setting(const OptionTable& table, std::string_view key) 
   return std::ranges::any_of(table.rows(), [&](const OptionRow& row) {
     if (!is_security_setting(row)) return false;
     const KeyPlace place = place_of_key(row.option.file_key);
-    const std::array names = {row.option.name, place.section};
+    const std::array names = {row.option.name, place.section.empty() ? place.name : place.section};
     return (!place.section.empty() && given.section == place.section) || given.name == place.name ||
            given.name == row.option.name || (!is_other_option && nearest_name(given.name, names));
   });
