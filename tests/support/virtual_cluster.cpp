@@ -144,6 +144,14 @@ Member VirtualHost::self() const {
   return {id_, "host" + std::to_string(id_.value - 1), {cluster_.network_.url_of(id_)}, store_};
 }
 
+void VirtualHost::move_to(std::string url) {
+  cluster_.network_.set_url(id_, std::move(url));
+}
+
+std::vector<std::string> VirtualHost::urls_of(const VirtualHost& other) const {
+  return run_->transport->address_of(other.id()).peer_urls;
+}
+
 placement::Setup VirtualHost::make_setup() {
   placement::Setup setup{cluster_.placement.value(), {}};
   if (id_.value <= cluster_.founders_) {
@@ -202,8 +210,12 @@ VirtualHost& VirtualHost::start() {
   engine_options.hub.epoch = cluster_.random_.next();
   const auto transport = [this](const boost::asio::any_io_executor&) {
     auto made = std::make_unique<testing::SimTransport>(
-        testing::SimTransport::Surroundings{
-            cluster_.network_, cluster_.directory_, cluster_.random_, cluster_.marks_, {}},
+        testing::SimTransport::Surroundings{.network = cluster_.network_,
+                                            .directory = cluster_.directory_,
+                                            .random = cluster_.random_,
+                                            .marks = cluster_.marks_,
+                                            .link = {},
+                                            .calls_back = true},
         run_->system.process(),
         run_->tap);
     run_->transport = made.get();
@@ -264,7 +276,7 @@ void VirtualHost::take_outside_work() {
 
 // --- calls
 
-Pending<ProposeResult> VirtualHost::begin_proposal(GroupId group, const Bytes& command) {
+Pending<ProposeResult> VirtualHost::begin_proposal(GroupId group, const Bytes& command) const {
   auto pending = make_pending<ProposeResult>();
   if (is_placed()) {
     placement().propose(
@@ -305,7 +317,7 @@ Result<std::string> VirtualHost::query(GroupId group, std::string_view question)
 
 Pending<Bytes> VirtualHost::begin_watch(GroupId group,
                                         std::string_view question,
-                                        std::string_view known) {
+                                        std::string_view known) const {
   auto pending = make_pending<Bytes>();
   placement::Router::Answer done(filling(pending), manager().executor());
   if (is_placed()) {

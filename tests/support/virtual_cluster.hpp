@@ -63,15 +63,20 @@ class VirtualHost {
   [[nodiscard]] Image image() const { return {store_, files_->image()}; }
   void restore(const Image& image);
   void fill_disk();
+  /// It takes effect at the next start.
+  void move_to(std::string url);
 
   // --- calls. With a placement they are routed, and otherwise the host's own replica takes them.
 
-  Pending<ProposeResult> begin_proposal(GroupId group, const Bytes& command);
+  // NOLINTNEXTLINE(modernize-use-nodiscard): a test may ignore the result
+  Pending<ProposeResult> begin_proposal(GroupId group, const Bytes& command) const;
   Result<ProposeResult> propose(GroupId group, std::string_view command);
   /// Returns the answer to a command that must succeed.
   std::string ask(GroupId group, std::string_view command = "a");
   Result<std::string> query(GroupId group, std::string_view question = "");
-  Pending<Bytes> begin_watch(GroupId group, std::string_view question, std::string_view known);
+  [[nodiscard]] Pending<Bytes> begin_watch(GroupId group,
+                                           std::string_view question,
+                                           std::string_view known) const;
   Result<void> start_replica(GroupId group, ReplicaOptions options);
   Result<void> erase_replica(GroupId group);
   void take_leadership(GroupId group);
@@ -92,6 +97,8 @@ class VirtualHost {
 
   [[nodiscard]] NodeId id() const { return id_; }
   [[nodiscard]] Member self() const;
+  /// Returns the URLs that its transport has for another host.
+  [[nodiscard]] std::vector<std::string> urls_of(const VirtualHost& other) const;
   [[nodiscard]] bool is_up() const { return run_ != nullptr; }
   /// Returns the application's groups of which it stores a replica.
   [[nodiscard]] std::vector<GroupId> stored_groups() const;

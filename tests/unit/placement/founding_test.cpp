@@ -64,6 +64,68 @@ TEST_CASE("A quorum of empty founders founds nothing while the other founder is 
   CHECK(cluster[0].stored_groups().empty());
 }
 
+TEST_CASE("A founder that has data but no list keeps the empty ones from founding") {
+  VirtualCluster cluster(3, kGroups);
+  cluster.found();
+  for (std::size_t each = 0; each < 2; ++each) {
+    cluster[each].stop();
+    cluster[each].wipe();
+  }
+  must(cluster[2].erase_replica(kHostListGroup));
+  cluster[2].stop();
+
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster[each].start();
+
+  cluster.pass(seconds(20));
+  CHECK_FALSE(cluster[0].manager().is_stored(kHostListGroup));
+  CHECK(cluster[0].says(cluster[2].self().peer_urls.front()));
+}
+
+TEST_CASE("A lone founder that others have joined keeps serving beside a foreign caller") {
+  VirtualCluster cluster(1, kGroups);
+  count_to(cluster[0].start(), 1);
+  count_to(cluster[1].start(), 2);
+  cluster.await([&] { return cluster[0].status().hosts.size() == 2; });
+  cluster[0].stop();
+  cluster[1].stop();
+  cluster[0].wipe();
+  count_to(cluster[0].start(), 1);
+  cluster[2].start();
+  cluster.await([&] { return cluster[0].status().hosts.size() == 2; });
+
+  cluster[1].start();
+
+  cluster.await(
+      [&] { return cluster[0].manager().engine().hub().links().foreign_caller().has_value(); });
+  cluster.pass(seconds(2));
+  count_to(cluster[0], 2);
+}
+
+TEST_CASE("A new host's first query waits until the host knows its cluster") {
+  VirtualCluster cluster(3, kGroups);
+  cluster.found();
+
+  CHECK(must(cluster[3].start().query({})) == "1");
+}
+
+TEST_CASE("A host that returns at another address is called only there") {
+  VirtualCluster cluster(3, kGroups);
+  cluster.found();
+  cluster[2].stop();
+  cluster[2].move_to("sim:elsewhere");
+  cluster[2].start();
+
+  const std::vector<std::string> moved = {"sim:elsewhere"};
+  cluster.await_event([&] {
+    return cluster[0].placement().list()->hosts.at(cluster[2].id()).member.peer_urls == moved;
+  });
+
+  cluster.pass(milliseconds(100));
+  CHECK(cluster[0].urls_of(cluster[2]) == moved);
+  count_to(cluster[2], 2);
+}
+
 TEST_CASE("A founder's successor at the same ID is not retired") {
   VirtualCluster cluster(3, kGroups);
   cluster.found();

@@ -19,6 +19,16 @@ void require_refusal(VirtualHost& host, std::string_view reason) {
   CHECK(host.manager().find({}) == nullptr);
 }
 
+/// `machines` has a letter for each host.
+void check_spread(const std::string& machines, const std::vector<NodeId>& voters, bool is_list) {
+  std::set<char> used;
+  for (const NodeId host : voters)
+    used.insert(machines.at(host.value - 1));
+  const bool is_one = machines == "aaaaa";
+  CHECK(used.size() == (is_one ? 1 : voters.size()));
+  CHECK(voters.size() == (is_one && is_list ? 5 : 3));
+}
+
 }  // namespace
 
 TEST_CASE("A host with another number of groups serves nothing, and changes nothing") {
@@ -31,6 +41,7 @@ TEST_CASE("A host with another number of groups serves nothing, and changes noth
   require_refusal(restart(cluster, 2, is_higher ? 2 * kGroups : kGroups - 1),
                   is_higher ? "group 4 does not exist" : "group 3 is left out");
 
+  CHECK(cluster[2].manager().find(kHostListGroup) != nullptr);
   count_to(cluster[0], 2);
   CHECK(cluster[0].status().groups.size() == kGroups);
   count_to(restart(cluster, 2, kGroups), 3);
@@ -61,6 +72,23 @@ TEST_CASE("A deployment with more groups can be rolled back until it has reached
   must(cluster[0].change({.removed = {GroupId{kGroups}}}));
   cluster.pass(seconds(5));
   count_to(cluster[1], 6);
+}
+
+TEST_CASE("The last host of a deployment may still restart with the earlier number of groups") {
+  VirtualCluster cluster(3, kGroups);
+  cluster.found();
+  must(cluster[0].change({.added = {{GroupId{kGroups}, {}}}}));
+  cluster.settle();
+  count_to(restart(cluster, 0, kGroups + 1), 2);
+  count_to(restart(cluster, 1, kGroups + 1), 3);
+  cluster[2].stop();
+  cluster.pass(seconds(10));
+  cluster.placement.value().groups = kGroups;
+  count_to(cluster[2].start(), 4);
+
+  cluster.pass(seconds(10));
+
+  count_to(cluster[2], 5);
 }
 
 TEST_CASE("Without any list of hosts, a host serves only with the range that it has had") {
@@ -143,11 +171,7 @@ TEST_CASE("Replicas avoid each other's machine, unless there is only one") {
   cluster.settle();
 
   for (const auto& [id, group] : cluster[0].placement().list()->groups) {
-    std::set<char> used;
-    for (const NodeId host : group.hosts)
-      used.insert(machines.at(host.value - 1));
-    CHECK(used.size() == (machines == "aaaaa" ? 1 : group.hosts.size()));
-    CHECK(group.hosts.size() == (machines == "aaaaa" && id == kHostListGroup ? 5 : 3));
+    check_spread(machines, group.hosts, id == kHostListGroup);
   }
   for (const ClusterStatus::Host& each : cluster[0].status().hosts)
     CHECK(each.replicas >= 4);
