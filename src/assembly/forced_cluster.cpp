@@ -70,8 +70,9 @@ Result<void> force_new_cluster(storage::Disk& disk,
                                LogStorage& log_store,
                                Identity& identity,
                                bool has_sessions,
-                               const config::MemberOptions& options,
-                               LogSink& log) {
+                               const LaunchOptions& launch) {
+  const config::MemberOptions& options = launch.member;
+  LogSink& log = *launch.log_sink;
   const Member self{.id = identity.member,
                     .peer_urls = config::texts(options.initial_advertise_peer_urls)};
   const auto plan = driver::plan_to_survive(log_store, {}, self, {.has_sessions = has_sessions});

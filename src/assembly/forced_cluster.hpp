@@ -3,6 +3,7 @@
 
 #include "raftkit/config_member.hpp"
 #include "raftkit/disk.hpp"
+#include "raftkit/launch_options.hpp"
 #include "raftkit/log_sink.hpp"
 #include "raftkit/log_storage.hpp"
 
@@ -24,8 +25,7 @@ namespace raftkit::assembly {
                                              LogStorage& log_store,
                                              Identity& identity,
                                              bool has_sessions,
-                                             const config::MemberOptions& options,
-                                             LogSink& log);
+                                             const LaunchOptions& launch);
 
 /// Makes the next start force a new cluster. `last` is the end of the member's log.
 [[nodiscard]] Result<void> plan_recovery(storage::Disk& disk,

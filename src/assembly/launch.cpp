@@ -314,8 +314,7 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
         return lost;
     }
     const bool has_sessions = instance_->state_machine().clock_of_sessions() != nullptr;
-    return assembly::force_new_cluster(
-        disk_, *log_store_, *identity_, has_sessions, options_.member, *options_.log_sink);
+    return assembly::force_new_cluster(disk_, *log_store_, *identity_, has_sessions, options_);
   }
 
   /// Also at a first start, where the option does nothing, and before the cluster can grow again.

@@ -3,8 +3,8 @@
 namespace raftkit::base {
 
 const Bytes& skipped_result() {
-  static const Bytes kResult = Bytes::copy_of("\x08\x08");  // SessionStatus::malformed, encoded
-  return kResult;
+  static const Bytes result = Bytes::copy_of("\x08\x08");  // SessionStatus::malformed, encoded
+  return result;
 }
 
 std::optional<bool> published_sessions(const Membership& members, NodeId member) {

@@ -14,9 +14,9 @@ Result<JsonValue> parse_json(std::string_view text) try {
 }
 
 const JsonValue& field_of(const JsonValue& object, std::string_view name) {
-  static const JsonValue kAbsent;
+  static const JsonValue absent;
   const auto found = object.find(std::string(name));
-  return found == object.end() ? kAbsent : *found;
+  return found == object.end() ? absent : *found;
 }
 
 std::string json_text(const JsonOutput& value) {

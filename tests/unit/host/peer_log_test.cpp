@@ -12,7 +12,7 @@ namespace raftkit::test::peer_log_test {
 
 TEST_CASE("A host says once why it has never reached a peer, and has lost no connection",
           "[host]") {
-  constexpr NodeId kPeer{2};
+  constexpr NodeId peer_id{2};
   const PeerState attempt = GENERATE(PeerState::refused, PeerState::disconnected);
   const auto lines = std::make_shared<Lines>(LogLevel::warn);
   ManualPeers transport;
@@ -26,7 +26,8 @@ TEST_CASE("A host says once why it has never reached a peer, and has lost no con
   REQUIRE_FALSE(hosts.start(1, 1, hosts.founder(1, {1, 2})));
   const auto report = [&](PeerState state) {
     boost::asio::post(transport.strand, [&, state] {
-      transport.handler->on_peer({kPeer, state, {Errc::peer_unreachable, "http://b:1: no route"}});
+      transport.handler->on_peer(
+          {peer_id, state, {Errc::peer_unreachable, "http://b:1: no route"}});
     });
     hosts.pass_ticks(60);
   };
@@ -37,7 +38,7 @@ TEST_CASE("A host says once why it has never reached a peer, and has lost no con
   CHECK_THAT(lines->of("peer_unreachable").front().tail(), Catch::Contains("http://b:1: no route"));
   CHECK_FALSE(lines->has("peer_disconnected"));
 
-  transport.connect(kPeer);
+  transport.connect(peer_id);
   report(PeerState::disconnected);
   CHECK(lines->of("peer_disconnected").size() == 1);
 }

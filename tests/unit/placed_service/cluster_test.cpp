@@ -19,7 +19,7 @@ class Queried final : public CounterMachine {
   }
   [[nodiscard]] Result<Bytes> answer_query(const Bytes& query) const override {
     if (query.view() == "slow") {
-      ++slow_queries;
+      ++slow_queries();
       std::this_thread::sleep_for(std::chrono::milliseconds(1'500));
     } else if (!query.empty()) {
       return Error(Errc::invalid_argument, "ask nothing");
@@ -27,7 +27,10 @@ class Queried final : public CounterMachine {
     return Bytes::copy_of(std::to_string(count));
   }
 
-  static inline std::atomic<int> slow_queries = 0;
+  static std::atomic<int>& slow_queries() {
+    static std::atomic<int> count = 0;
+    return count;
+  }
 };
 
 class Cluster : public Services {
@@ -90,7 +93,7 @@ TEST_CASE(
   CHECK(must(second.locate()).at(0).id == cluster[0].self().id);
   CHECK_THAT(message_of(second.query(Bytes::copy_of("what"))), Catch::Contains("ask nothing"));
   must(second.query(Bytes::copy_of("slow")));  // It outlasts the request timeout, and runs once.
-  CHECK(Queried::slow_queries == 1);
+  CHECK(Queried::slow_queries() == 1);
 
   must(second.pause_placement(false));
   cluster.await_replicas(1, kGroups / 2);
