@@ -4,6 +4,7 @@
 
 #include "base/text/text.hpp"
 #include "base/utf8.hpp"
+#include "config/guards.hpp"
 #include "config/limits.hpp"
 #include "config/witnesses.hpp"
 
@@ -75,6 +76,13 @@ Result<void> check_peer_tls(const MemberOptions& options) {
       PortUse::peers, copy, "listen-peer-urls", options.listen_peer_urls, unused);
 }
 
+Result<void> check_status_tls(const MemberOptions& options) {
+  const TlsOptions& tls = options.status_tls;
+  if (!tls.client_cert_auth && tls.trusted_ca_file.empty()) return {};
+  return check_no_bypass(
+      "--status-trusted-ca-file", "listen-status-urls", options.listen_status_urls);
+}
+
 Result<void> check_single_limits(const MemberOptions& options) {
   MemberOptions copy = options;
   OptionTable table({});
@@ -140,6 +148,7 @@ Result<void> validate(const MemberOptions& options) {
   if (auto checked = check_witness_start(options); !checked) return checked;
   if (auto checked = check_listen_urls("listen-peer-urls", listen, true); !checked) return checked;
   if (auto checked = check_peer_tls(options); !checked) return checked;
+  if (auto checked = check_status_tls(options); !checked) return checked;
   if (auto checked =
           check_advertise_urls("initial-advertise-peer-urls", options.initial_advertise_peer_urls);
       !checked)

@@ -5,7 +5,6 @@
 #include "raftkit/program.hpp"
 
 #include "base/no_throw.hpp"
-#include "config/guards.hpp"
 #include "control/show.hpp"
 
 namespace raftkit::control {
@@ -38,11 +37,6 @@ Result<void> StatusPort::listen(const config::MemberOptions& member,
     return Error(Errc::invalid_option,
                  "TLS for the status page needs an https URL in --listen-status-urls, "
                  "--status-cert-file and --status-key-file");
-  if (options.client_cert_auth || !options.trusted_ca_file.empty()) {
-    auto guarded = config::check_no_bypass(
-        "--status-trusted-ca-file", "listen-status-urls", member.listen_status_urls);
-    if (!guarded) return guarded;
-  }
   if (has_https) {
     options.client_cert_auth = options.client_cert_auth || !options.trusted_ca_file.empty();
     auto opened = Tls::open(options, log);
