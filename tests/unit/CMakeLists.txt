@@ -71,7 +71,9 @@ add_library(guest_orders SHARED guest/library/orders.cpp)
 target_link_libraries(guest_orders PRIVATE raftkit::base)
 target_link_options(guest_orders PRIVATE LINKER:--exclude-libs,ALL)
 set_target_properties(guest_orders PROPERTIES CXX_VISIBILITY_PRESET hidden)
-unit_program(service FOLDERS guest placed_service service LIBRARIES raftkit::raftkit raftkit_testing_disk guest_orders)
+unit_program(service FOLDERS guest placed_service service EXCEPT ~[founding]
+  LIBRARIES raftkit::raftkit raftkit_testing_disk guest_orders)
+raftkit_test(unit/placed_founding COMMAND $<TARGET_FILE:unit_service> [founding])
 if(TARGET raftkit_rocksdb)
   unit_program(rocksdb FOLDERS rocksdb LIBRARIES raftkit::raftkit raftkit::rocksdb raftkit_testing_disk)
   raftkit_uses_asio(unit_rocksdb)
@@ -106,7 +108,7 @@ endif()
 raftkit_uses_asio(unit_transport unit_host unit_runtime unit_service unit_coroutines)
 raftkit_busy_tests(unit/testing unit/simulator)
 raftkit_waiting_tests(unit/backup unit/guards unit/host unit/launch_host unit/launch_witness unit/node_state unit/runtime
-                      unit/placed_service unit/service unit/transport unit/witness)
+                      unit/placed_founding unit/placed_service unit/service unit/transport unit/witness)
 set_tests_properties(unit/storage PROPERTIES COST 900)  # not last: it takes long
 
 if(NOT RAFTKIT_BUILD_EXAMPLES)

@@ -293,7 +293,8 @@ TEST_CASE("A cluster of another size starts from a backup, but not while a file 
   count_to(cluster.add(3), 5);
 }
 
-TEST_CASE("An empty founder joins its running cluster as a new host, unless its options differ") {
+TEST_CASE("An empty founder joins its running cluster as a new host, unless its options differ",
+          "[founding]") {
   const std::size_t founders = GENERATE(1U, 3U);
   Cluster cluster(founders);
   for (std::size_t each = 0; each < 3; ++each)
@@ -323,7 +324,8 @@ TEST_CASE("An empty founder joins its running cluster as a new host, unless its 
   cluster.await_replicas(0, kGroups);
 }
 
-TEST_CASE("A founder with a mistyped token founds the cluster once that is corrected") {
+TEST_CASE("A founder with a mistyped token founds the cluster once that is corrected",
+          "[founding]") {
   Cluster cluster(2);
   HostLaunchOptions mistyped = cluster.placed(0);
   mistyped.member.initial_cluster_token = "typo";
@@ -334,7 +336,8 @@ TEST_CASE("A founder with a mistyped token founds the cluster once that is corre
   count_to(cluster.add(0), 1);
 }
 
-TEST_CASE("A lone founder serves nothing while a cluster with another ID calls its address") {
+TEST_CASE("A lone founder serves nothing while a cluster with another ID calls its address",
+          "[founding]") {
   Cluster cluster(1);
   count_to(cluster.add(0), 1);
   HostLaunchOptions other = cluster.host(1);
@@ -345,7 +348,8 @@ TEST_CASE("A lone founder serves nothing while a cluster with another ID calls i
   wait_until([&] { return error_of(cluster[0].query({})) == Errc::store_mismatch; });
 }
 
-TEST_CASE("A founder that has guessed the wrong cluster stops, and joins at its next start") {
+TEST_CASE("A founder that has guessed the wrong cluster stops, and joins at its next start",
+          "[founding]") {
   const TemporaryDirectory root;
   Cluster source(1);
   count_to(source.add(0), 1);
@@ -369,6 +373,28 @@ TEST_CASE("A founder that has guessed the wrong cluster stops, and joins at its 
   wait_until([&] { return has_failed.load(); });
   cluster.stop(0);
   count_to(cluster.add(0), 3);
+}
+
+TEST_CASE("A host on a copy of a running host's directory stops, and never starts on it again",
+          "[founding]") {
+  Cluster cluster(3);
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster.add(each);
+  count_to(cluster[0], 1);
+  wait_until([&] { return must(cluster[0].cluster_status()).waiting.empty(); });
+  cluster.stop(2);
+  std::filesystem::copy(cluster.places.directory(2),
+                        cluster.places.directory(3),
+                        std::filesystem::copy_options::recursive);
+  count_to(cluster.add(2), 2);
+  std::atomic<bool> has_failed = false;
+
+  cluster.start(3, cluster.placed(3), {.on_failure = [&](const Error&) { has_failed = true; }});
+
+  wait_until([&] { return has_failed.load(); });
+  cluster.stop(3);
+  CHECK_THAT(message_of(Service::start(cluster.placed(3))), Catch::Contains("is a copy"));
+  count_to(cluster[2], 3);
 }
 
 }  // namespace raftkit::test::placed
