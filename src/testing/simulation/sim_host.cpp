@@ -100,6 +100,7 @@ void SimHost::raise_limit() {
 
 SimHost::Image SimHost::take_image() const {
   Image image{store_, log_.take_image()};
+  image.list = last_list;
   for (const auto& [group, replica] : current_)
     image.states[group] = replica->stored_state();
   return image;
@@ -107,6 +108,7 @@ SimHost::Image SimHost::take_image() const {
 
 void SimHost::restore(const Image& image) {
   store_ = image.store;
+  last_list = image.list;
   log_.restore(image.log);
   for (const auto& replica : replicas_) {
     const auto state = image.states.find(replica->group().id);
@@ -207,6 +209,8 @@ void SimHost::crash(SimNetwork::Farewell farewell) {
   constexpr std::uint32_t most_changes = 12;  // that a job makes to its files, as a rule
   if (!is_up()) return;
   world_.trace.note("crash", id_);
+  if (run_->placement != nullptr && !placement().list()->hosts.empty())
+    last_list = placement().list();
   if (kind_ != Kind::duplicate)
     world_.network.set_power(id_, farewell == SimNetwork::Farewell::close);
   transport().set_farewell(farewell);

@@ -124,6 +124,7 @@ class SimHost final : private runtime::EngineTracer {
     StoreId store;
     SimLog::Image log = {};
     std::map<GroupId, ListMachine::Disk> states = {};
+    std::shared_ptr<const placement::HostList> list = {};
   };
   [[nodiscard]] Image take_image() const;
   void restore(const Image& image);
@@ -206,10 +207,11 @@ class SimHost final : private runtime::EngineTracer {
   [[nodiscard]] const SimMetrics& metrics() const { return *run_->metrics; }
 
   Faults faults;
-  bool is_upgraded = false;      ///< it does not run SimulationOptions::previous_release
-  std::uint32_t zone = 0;        ///< in a placed cluster
-  std::string program = "sim";   ///< the same
-  std::uint64_t disk_share = 0;  ///< for SimSettings::group_bytes
+  bool is_upgraded = false;     ///< it does not run SimulationOptions::previous_release
+  std::uint32_t zone = 0;       ///< in a placed cluster
+  std::string program = "sim";  ///< the same
+  std::shared_ptr<const placement::HostList> last_list;  ///< as member/addresses keeps it
+  std::uint64_t disk_share = 0;                          ///< for SimSettings::group_bytes
 
  private:
   using Task = base::Scheduler::Task;
