@@ -54,12 +54,14 @@ def weak_key_and_shared_ca_get_a_warning(cluster: Cluster) -> None:
     first, second = (CertificateAuthority(f"{cluster.directory}/{name}").path("ca.pem") for name in ("first", "second"))
     key, bundle = pathlib.Path(cluster.directory, "key"), pathlib.Path(cluster.directory, "bundle.pem")
     bundle.write_bytes(pathlib.Path(second).read_bytes() + pathlib.Path(first).read_bytes())
+    certificate, private = CertificateAuthority(f"{cluster.directory}/server").issue("server")
+    tls = [f"--listen-client-urls={cluster.client_url(0)},https://{cluster.client(1)}", f"--cert-file={certificate}", f"--key-file={private}"]
     start(cluster).enable_auth()
     for is_weak in (False, True):
         cluster.stop()
         pathlib.Path(f"{cluster.data(0)}.log").unlink()
         key.write_bytes(b"k" * (31 if is_weak else 32))
-        start(cluster, f"--auth-token=jwt,sign-method=HS256,priv-key={key}", f"--trusted-ca-file={first}",
+        start(cluster, f"--auth-token=jwt,sign-method=HS256,priv-key={key}", f"--trusted-ca-file={first}", *tls,
               f"--peer-trusted-ca-file={bundle if is_weak else second}").wait_for_log("passwords and tokens cross")
         expect_equal("the warnings", [text in cluster.log(0) for text in ("auth_weak_key", "a CA in common")], [is_weak] * 2)
 
