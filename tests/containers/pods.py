@@ -90,7 +90,7 @@ class Pods:
         for source in (each["configMapRef"] for each in container.get("envFrom", [])):
             if source["name"] in self.config_maps or not source.get("optional"):
                 variables |= self.config_maps[source["name"]]
-        for each in container["env"]:
+        for each in container.get("env", []):
             variables[each["name"]] = (expanded(each["value"], variables) if "value" in each
                                        else fields[each["valueFrom"]["fieldRef"]["fieldPath"]])
         volumes = {mount["mountPath"]: self.volume(claims[mount["name"]]) for mount in container["volumeMounts"]}
