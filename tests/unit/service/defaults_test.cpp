@@ -100,7 +100,7 @@ TEST_CASE("A cluster is forced only without a quorum, and once for each consent"
   CHECK_THAT(message_of(Service::start(forced(cluster, 0))), Catch::Contains("would split"));
   cluster.stop(1);
   CHECK(ask(cluster.start(0, forced(cluster, 0)), "a") == "2");
-  const NodeId learner = must(cluster[0].add_learner(cluster.places.url(3)));
+  const NodeId learner = must_change([&] { return cluster[0].add_learner(cluster.places.url(3)); });
   CHECK(ask(cluster.start(3), "a") == "3");
   wait_until([&] { return cluster[0].promote(learner) || voters_of(cluster[0]) == 2; });
 

@@ -109,9 +109,11 @@ TEST_CASE("A dead member is replaced by a witness") {
   const NodeId dead = members[2].self().id;
   members.stop(2);
   ask(members[0], "a");
-  must(members[0].change_membership({.steps = {{MemberOperation::remove, {dead}}}}));
+  must_change([&] {
+    return members[0].change_membership({.steps = {{MemberOperation::remove, {dead}}}});
+  });
 
-  must(members[0].add_witness(members.places.url(3)));
+  must_change([&] { return members[0].add_witness(members.places.url(3)); });
   LaunchOptions options = members.member(3);
   options.member.witness = true;
   const Service& witness = members.start(3, options);
@@ -188,7 +190,7 @@ TEST_CASE("A group that has lost its quorum is recovered, and gets a witness") {
   must(hosts[1].erase_replica(kGroup));
   must(hosts[2].erase_replica(kGroup));
   must(hosts.on(0).move_replica({}, hosts[1].self()));
-  const NodeId witness = must(hosts.on(0).add_witness_on(hosts[3].self()));
+  const NodeId witness = must_change([&] { return hosts.on(0).add_witness_on(hosts[3].self()); });
 
   CHECK(ask(hosts.on(1), "a") == "2");
   CHECK(must(hosts.on(1).status()).membership->is_witness(witness));
@@ -199,9 +201,9 @@ TEST_CASE("A replica is replaced on its own host") {
   const NodeId old = must(hosts.on(2).status()).id;
   must(hosts[2].erase_replica(kGroup));
   ask(hosts.on(0), "a");
-  must(hosts.on(0).remove(old));
+  must_change([&] { return hosts.on(0).remove(old); });
 
-  const NodeId added = must(hosts.on(0).add_learner_on(hosts[2].self()));
+  const NodeId added = must_change([&] { return hosts.on(0).add_learner_on(hosts[2].self()); });
   wait_until([&] { return hosts.on(0).promote(added).has_value(); });
 
   CHECK(ask(hosts.on(2), "a") == "3");

@@ -16,6 +16,18 @@ inline std::string ask(const Replica& replica, std::string_view command) {
   return std::string(must(replica.propose(Bytes::copy_of(command))).result.view());
 }
 
+/// Repeats a change of the membership while it is dropped. The caller's member may have applied the
+/// previous change before the leader has.
+template <class Change>
+auto must_change(const Change& change) {
+  auto result = change();
+  wait_until([&] {
+    return error_of(result) != Errc::proposal_dropped ||
+           error_of(result = change()) != Errc::proposal_dropped;
+  });
+  return must(std::move(result));
+}
+
 /// Adds sessions, with which a command also succeeds through an election.
 inline std::unique_ptr<StateMachine> with_sessions(std::unique_ptr<StateMachine> machine) {
   return SessionStateMachine::create(std::move(machine), make_cluster_clock()).value();
