@@ -270,11 +270,14 @@ void SimReturns::recover(const std::vector<SimHost*>& survivors, GroupId group) 
 void SimReturns::restore_twice() {
   const GroupId group = known_.begin()->first;
   SeedFactory backup;
+  const auto sessions = std::make_shared<std::vector<SessionId>>();
   await("a group has no state for a backup", [&] {
     const SimReplica* leader = leader_of(group);
     if (leader != nullptr) backup = backup_of(leader->running());
+    if (backup != nullptr) renew_sessions(*leader->host().find(group), sessions);
     return backup != nullptr;
   });
+  pass(seconds(1));
   for (int each = 0; each < 2 && !world_.is_cut_short(); ++each) {
     SimHost& host = *any_of(world_.random, hosts_);
     world_.trace.note("restore", host.id());
@@ -282,15 +285,57 @@ void SimReturns::restore_twice() {
       erasable_.emplace(&host, ReplicaId{group, *member});
       host.manager().order(group, {});
     }
+    const auto is_seeded = std::make_shared<bool>(false);
+    const auto seed = [backup, is_seeded] {
+      *is_seeded = true;
+      return backup();
+    };
     host.owner().order_start(group,
                              {.founders = {host.describe(host.id())},
-                              .seed = backup,
+                              .seed = seed,
                               .generation = world_.random.next() | 1U});
     known_.at(group) = std::make_shared<Known>();
+    const SimTime end = world_.now() + kRound;
+    const auto leads = [&] { return *is_seeded && host.find(group) && host.find(group)->leads(); };
+    while (!leads() && world_.now() < end && !world_.is_cut_short())
+      world_.run_for(milliseconds(100));
+    if (leads()) renew_sessions(*host.find(group), sessions);
     world_.run_for(2 * kRound);
     settle();
   }
   world_.marks.hit("returns: after two restores of one backup");
+}
+
+/// New clients open sessions at about the log indexes at which those of the earlier histories did.
+/// Then the earlier clients call again.
+void SimReturns::renew_sessions(SimReplica& leader,
+                                const std::shared_ptr<std::vector<SessionId>>& sessions) {
+  constexpr int new_clients = 16;
+  if (!leader.group().has_sessions) return;
+  const auto answer_of = [](error_code failed, const ProposeResult& proposed) {
+    return failed ? Result<SessionAnswer>(failed) : decode_session_answer(proposed.result);
+  };
+  const std::vector<SessionId> earlier = *sessions;
+  for (int each = 0; each < new_clients; ++each) {
+    leader.propose(leader.encode(OpenSession{world_.settings.session}),
+                   [sessions, answer_of](error_code failed, const ProposeResult& proposed) {
+                     if (const auto answer = answer_of(failed, proposed))
+                       sessions->push_back(SessionId{answer->index.value});
+                   });
+  }
+  for (const SessionId session : earlier) {
+    const Bytes command = ListCommand{kSpareList, world_.next_operation++}.encode(0);
+    leader.propose(leader.encode(SessionCommand{session, 1, 1, command}),
+                   [this, session, answer_of](error_code failed, const ProposeResult& proposed) {
+                     const auto answer = answer_of(failed, proposed);
+                     world_.guarded([&] {
+                       require(!answer || answer->status == SessionStatus::expired,
+                               "returns: a restored group accepts session ",
+                               session.value,
+                               " of an earlier history");
+                     });
+                   });
+  }
 }
 
 /// All hosts are wiped, and found a new cluster. One of them then gets its old disk back.

@@ -60,6 +60,7 @@ class SimReturns {
 
   // callers and checks
   void call(SimHost& host, GroupId group);
+  void renew_sessions(SimReplica& leader, const std::shared_ptr<std::vector<SessionId>>& sessions);
   void pass(SimTime time);
   void await(const char* otherwise, const std::function<bool()>& is_done);
   void require_service();
