@@ -266,8 +266,13 @@ void VirtualHost::restore(const Image& image) {
 
 void VirtualHost::fill_disk() {
   is_full_ = true;
-  files_->disk().set_capacity((std::uint64_t{1} << 40) - must(files_->disk().free_bytes("")) +
-                              (4 << 20));
+  set_disk_room(4 << 20);
+}
+
+void VirtualHost::set_disk_room(std::uint64_t bytes) {
+  files_->disk().set_capacity(std::uint64_t{1} << 40);
+  const std::uint64_t used = (std::uint64_t{1} << 40) - must(files_->disk().free_bytes(""));
+  files_->disk().set_capacity(used + bytes);
 }
 
 void VirtualHost::take_outside_work() {

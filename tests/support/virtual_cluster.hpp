@@ -63,6 +63,7 @@ class VirtualHost {
   [[nodiscard]] Image image() const { return {store_, files_->image()}; }
   void restore(const Image& image);
   void fill_disk();
+  void set_disk_room(std::uint64_t bytes);
   /// It takes effect at the next start.
   void move_to(std::string url);
 
@@ -172,6 +173,7 @@ class VirtualCluster {
   void run_outside(const std::function<void()>& work);
   /// Cuts the paths between a host and all others.
   void cut_off(const VirtualHost& host);
+  void heal() { network_.heal_all(); }
 
   // What a host starts with.
   std::optional<PlacementOptions> placement;

@@ -117,6 +117,18 @@ TEST_CASE("The answers decide whether an empty host founds, joins or refuses") {
   CHECK_THAT(outcome, Catch::Contains(each.outcome));
 }
 
+TEST_CASE("A list of 0.7.0 without an origin fits every directory, and gives it none") {
+  Belonging belonging({.id = NodeId{1}}, {});
+
+  CHECK(belonging.on_list({}, {GENERATE(0U, 7U)}) == Belonging::Verdict{true, false});
+}
+
+TEST_CASE("A host that does not know its program's name joins a cluster that has one") {
+  const placement::FoundHost answer{ClusterId{5}, {}, Greeting::parse("founded 1 0 words")};
+
+  CHECK(must(Belonging::choose_cluster({answer}, {1, ""}, false)) == ClusterId{5});
+}
+
 TEST_CASE("A greeting keeps any name of a program") {
   const ServiceMark mark{~std::uint64_t{0}, "a b\r\n%\xC3\xA4", 3};
   const std::string text = Greeting{Greeting::Stage::empty, mark}.text();

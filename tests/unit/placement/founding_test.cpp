@@ -138,6 +138,35 @@ TEST_CASE("A founder's successor at the same ID is not retired") {
   CHECK_FALSE(cluster[2].listed().is_retired);
 }
 
+TEST_CASE("A host that has joined stays retired although the list has forgotten it meanwhile") {
+  VirtualCluster cluster(3, kGroups);
+  cluster.placement.value().replace_after = seconds(1);
+  cluster.found();
+  count_to(cluster[3].start(), 2);
+  cluster.settle();
+  must(cluster[0].change(retiring(cluster[3])));
+  cluster.cut_off(cluster[3]);
+  cluster.await([&] { return cluster[0].status().hosts.size() == 3; });
+
+  cluster.heal();
+
+  cluster.await([&] { return cluster[0].status().hosts.size() == 4; });
+  cluster.pass(seconds(5));
+  CHECK(cluster[3].listed().is_retired);
+}
+
+TEST_CASE("A founder whose first attempt has failed tries again") {
+  VirtualCluster cluster(1, kGroups);
+  cluster[0].start();
+  cluster[0].set_disk_room(0);
+  cluster.pass(seconds(8));
+  CHECK_FALSE(cluster[0].manager().is_stored(kHostListGroup));
+
+  cluster[0].set_disk_room(std::uint64_t{1} << 30);
+
+  count_to(cluster[0], 1);
+}
+
 TEST_CASE("Only a lone founder that is not retired is called after it has left the list") {
   const std::size_t founders = GENERATE(1U, 3U);
   const bool is_retired = GENERATE(false, true);
@@ -167,6 +196,7 @@ TEST_CASE("A new host of another service is not listed, and one that has joined 
   CHECK_FALSE(cluster[3].start().propose({}, "a"));
 
   CHECK(cluster[3].says(has_other_token ? "--initial-cluster-token" : "--program-name"));
+  CHECK(cluster[3].placement().greeting().stage == placement::Greeting::Stage::founded);
   CHECK(cluster[0].status().hosts.size() == 3);
   for (int each = 0; each < 3; ++each) {
     CHECK(cluster[0].placement().list()->service.program == "counter");
