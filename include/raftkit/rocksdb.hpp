@@ -42,7 +42,7 @@ class RocksDbPool {
   static constexpr std::size_t kDefaultBytes = std::size_t{512} << 20;
 
   /// Makes a pool that limits the memory to `limit_bytes`, or to 16 MiB if that is more. The cache
-  /// gets three eighths, and the memtables with the copies of their writes get half.
+  /// gets three eighths, and so do the memtables together with the copies of their writes.
   explicit RocksDbPool(std::size_t limit_bytes);
 
   /// Returns the memory that the cache, the memtables and their copies take now.
@@ -84,8 +84,8 @@ struct RocksDbOptions {
 ///       }
 ///     };
 ///
-/// A full disk only pauses the replica. A class that wraps the callback of async_sync() or the sink
-/// of restore() gets to see their errors, and must override survives_full_disk() to keep that so.
+/// A full disk, a lack of descriptors and a failed flush only pause the replica. A class that keeps
+/// files of its own must wrap this one, because it cannot override async_sync().
 ///
 /// Threads: as for StateMachine, except for database() and check().
 class RocksDbStateMachine : public StateMachine {
@@ -113,7 +113,8 @@ class RocksDbStateMachine : public StateMachine {
   /// Returns the database, on any thread. Keep the result for one read: it stays open even if a
   /// snapshot or a background error makes raftkit replace it meanwhile. Inside
   /// Replica::read_in_parallel(), its Get(), MultiGet(), NewIterator() and NewIterators() all see
-  /// the state at the start of the read. Throws StateDamaged if the database could not be opened.
+  /// the state at the start of the read. Inside a compaction filter, it shows the flushed state,
+  /// and has no iterators. Throws StateDamaged if the database could not be opened.
   [[nodiscard]] std::shared_ptr<const Database> database() const;
 
   /// Returns true for a success, and false if a key was not found. Throws StateDamaged for a wrong
@@ -124,15 +125,17 @@ class RocksDbStateMachine : public StateMachine {
   /// index. If the disk fills during the call, it waits for room. It throws std::runtime_error
   /// instead if the node stops, or if it does not run on the node's apply thread.
   void apply(std::span<const Command> commands, EntryId last, std::span<Bytes> results) override;
-  /// Throws DiskFull while the database takes no more writes for lack of disk space.
+  /// Throws DiskFull while the database takes no more writes, because it cannot flush.
   void require_room_to_apply() override;
   /// Returns StateMachineKind::on_disk.
   [[nodiscard]] StateMachineKind kind() const override { return StateMachineKind::on_disk; }
   /// Returns the applied index that the database holds, or the error with which opening it failed.
   [[nodiscard]] Result<Index> applied_index() override;
   /// Flushes the database in the background, and calls `done` with the index that is then durable.
-  /// A callback of your own runs inside this call, unless survives_full_disk() is true.
-  void async_sync(std::function<void(Result<Index>)> done) override;
+  /// `done` runs on another thread.
+  void async_sync(std::function<void(Result<Index>)> done) final;
+  /// Returns true, because the database loses nothing when a flush or a restore lacks something.
+  [[nodiscard]] bool survives_full_disk() const final { return true; }
   /// Returns a source that reads a RocksDB checkpoint of the current state.
   [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override;
   /// Returns a sink that replaces the database with a received checkpoint.

@@ -29,7 +29,7 @@ const char* sentence(Errc code) {
     case Errc::state_machine_failed: return "the state machine failed";
     case Errc::invariant_violated: return "a protocol invariant was violated; this is a defect in raftkit";
     case Errc::corrupt_data: return "stored data are damaged";
-    case Errc::out_of_space: return "no space left on the device";
+    case Errc::out_of_space: return "no space left on the device, or no file descriptor";
     case Errc::already_locked: return "in use by another process";
     case Errc::io_error: return "input/output error";
     case Errc::not_found: return "not found";

@@ -1,12 +1,12 @@
-// How a state machine of raftkit gets through a full disk, although a program's class may derive
-// from it or wrap it. Such a class may rely on the node's stopping after an error, so it must see
-// none. docs/decisions/0038-compatibility.md has the reasons.
+// How a state machine of raftkit gets through a full disk or another shortage, although a program's
+// class may derive from it or wrap it. docs/decisions/0038-compatibility.md has the reasons.
 #pragma once
 
-#include <functional>
+#include <cerrno>
+#include <string_view>
+#include <system_error>
 
 #include "raftkit/result.hpp"
-#include "raftkit/snapshot.hpp"
 
 #include "base/interface.hpp"
 
@@ -27,17 +27,11 @@ class StateCaller : public Interface {
   [[nodiscard]] virtual bool wait_for_room(const Error& cause) = 0;
 };
 
-/// What the node passes to StateMachine::async_sync(). If a state machine finds it there, no code
-/// of the program will see the outcome.
-struct SyncCallback {
-  void operator()(const Result<Index>& durable) const { then(durable, survives_full_disk); }
-
-  std::function<void(const Result<Index>&, bool survives_full_disk)> then;
-  bool survives_full_disk = false;
-};
-
-/// A sink whose out_of_space loses nothing. If the node gets it from StateMachine::restore(), no
-/// code of the program will see its errors.
-class RepeatableSink : public SnapshotSink {};
+/// Returns whether an error's message says that the process or the system has no file descriptor
+/// left. Its code is out_of_space, and RocksDB and LevelDB keep the cause only as text.
+[[nodiscard]] inline bool lacks_descriptor(std::string_view message) {
+  return message.find(": " + std::generic_category().message(EMFILE)) != std::string_view::npos ||
+         message.find(": " + std::generic_category().message(ENFILE)) != std::string_view::npos;
+}
 
 }  // namespace raftkit::base

@@ -42,9 +42,10 @@ constexpr auto kKinds = std::to_array<Kind>({
     {"log_held", warning, "", "Get that replica working again, so that it can take a snapshot."},
     {"certificate_expires", warning, "", "Replace the file. The member reads it again without a restart."},
     {"host_cloned", warning, "", "Stop the copy, and start it with an empty data directory."},
+    {"no_descriptors", degraded, "the process has no file descriptor left", "Raise its limit, which is LimitNOFILE under systemd, or close connections."},
 });
 // clang-format on
-static_assert(kKinds.size() == static_cast<std::size_t>(Code::host_cloned) + 1);
+static_assert(kKinds.size() == static_cast<std::size_t>(Code::no_descriptors) + 1);
 
 }  // namespace
 

@@ -53,6 +53,7 @@ enum class Code : std::uint8_t {
   log_held,
   certificate_expires,
   host_cloned,
+  no_descriptors,
 };
 
 struct Kind {

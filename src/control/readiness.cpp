@@ -65,7 +65,7 @@ std::optional<StartWait> Readiness::check_replicas(const HostReport& own, bool i
   bool is_full = false;
   for (const auto& [id, replica] : own.replicas) {
     if (replica.is_ready && replica.behind_seconds == 0) caught_up_.insert(id);
-    is_full = is_full || replica.code == Code::disk_full;
+    is_full = is_full || replica.code == Code::disk_full || replica.code == Code::no_descriptors;
     const bool may_recover = replica.code == Code::none || replica.code == Code::replica_stalled ||
                              replica.code == Code::replica_stopped;
     if (may_recover && !caught_up_.contains(id)) ++(replica.leader == NodeId{0} ? idle : behind);

@@ -45,6 +45,8 @@ void add_replica(HostReport& report, runtime::Group& group, const placement::Pla
   const NodeStatus& status = group.status().latest();
   ReplicaReport& own = report.replicas[group.id()] = replica_report(status);
   const hub::HostedReplica* hosted = group.replica().hosted();
+  if (own.code == Code::disk_full && group.engine().lacks_descriptors())
+    own.code = Code::no_descriptors;
   if (own.code == Code::none && !group.replica().driver().takes_requests()) {
     own.code = Code::replica_stopped;
     own.is_ready = false;

@@ -21,6 +21,14 @@ std::size_t smallest_write_buffer(const Settings& settings) {
   return bytes;
 }
 
+/// raftkit's own rows count against the program's write buffers.
+std::size_t sum_of_write_buffers(const Settings& settings) {
+  std::size_t bytes = 0;
+  for (const auto& [name, family] : settings.families)
+    bytes += name == kOwnFamily ? 0 : family.write_buffer_size;
+  return bytes;
+}
+
 /// Returns what memtables may take beyond their data. RocksDB's own arenas are at most a mebibyte.
 std::size_t arena_bytes_of(const Settings& settings) {
   std::size_t bytes = 0;
@@ -40,6 +48,7 @@ Memtables::Memtables(std::shared_ptr<Pool> pool,
       disk_(disk),
       most_held_bytes_(
           std::min(smallest_write_buffer(database_->settings()), pool_->memtable_limit_) / 4),
+      most_open_bytes_(sum_of_write_buffers(database_->settings()) / 4 * 3),
       arena_bytes_(arena_bytes_of(database_->settings())),
       applied_(applied),
       sealed_up_to_(applied),
@@ -92,7 +101,8 @@ std::size_t Memtables::limit() const {
 bool Memtables::crowds_manager() const {
   const auto& manager = database_->settings().database.write_buffer_manager;
   if (manager == nullptr || !manager->enabled() ||
-      manager->mutable_memtable_memory_usage() <= manager->buffer_size() / 4 * 3)
+      manager->mutable_memtable_memory_usage() + pool_->open_bytes_ <=
+          manager->buffer_size() / 4 * 3)
     return false;
   std::size_t own_bytes = pool_->open_bytes_;
   for (const Memtables* member : pool_->members_)
@@ -109,7 +119,9 @@ Result<void> Memtables::check_takes_writes() {
   return alone(lock, [&] { return database_->write(empty); });
 }
 
-Result<void> Memtables::write(rocksdb::WriteBatch& batch, Position applied) {
+Result<void> Memtables::write(rocksdb::WriteBatch& batch,
+                              Position applied,
+                              std::uint64_t cluster_time) {
   constexpr std::size_t bytes_per_row = 32;
   const std::size_t bytes = batch.GetDataSize() + batch.Count() * bytes_per_row;
   if (bytes >= bytes_until_look_) {
@@ -118,7 +130,6 @@ Result<void> Memtables::write(rocksdb::WriteBatch& batch, Position applied) {
     bytes_until_look_ = bytes + kMebibyte / 4;
   }
   bytes_until_look_ -= bytes;
-  std::string copy = batch.Data();
 
   Lock lock(pool_->mutex_);
   pool_->has_changed_.wait(lock, [&] {
@@ -131,12 +142,14 @@ Result<void> Memtables::write(rocksdb::WriteBatch& batch, Position applied) {
     return written;
   }
   applied_ = applied;
-  open_writes_.emplace_back(applied, std::move(copy));
+  cluster_time_ = cluster_time;
+  open_writes_.add(applied, batch.Data());
   is_stalled_ = false;
   open_bytes_ += bytes;
   pool_->open_bytes_ += bytes;
   pool_->all_bytes_ += bytes;
   seal_for_waiters(lock);
+  if (flushable_bytes() > most_open_bytes_) seal(lock);
   while (pool_->open_bytes_ > limit() / 4 * 3 || crowds_manager()) {
     // A busy database's own writer comes here next, unless RocksDB stalls it.
     Memtables* const largest =
@@ -186,7 +199,8 @@ void Memtables::seal_for_waiters(Lock& lock) {
 void Memtables::note_sealed() {
   if (open_bytes_ == 0) return;
   pool_->open_bytes_ -= open_bytes_;
-  sealed_.push_back({applied_, std::exchange(open_bytes_, 0), std::exchange(open_writes_, {})});
+  sealed_.push_back(
+      {applied_, cluster_time_, std::exchange(open_bytes_, 0), std::exchange(open_writes_, {})});
   sealed_up_to_ = applied_;
 }
 
@@ -208,6 +222,11 @@ void Memtables::sync_and_hold(Done done) {
     pool_->has_changed_.wait(lock, [this] { return !is_busy_ && !is_held_ && !is_stalled_; });
     if (flushable_bytes() > 0) seal(lock);
   } while (is_stalled_);
+  // The hold would forbid the flush that it waits for.
+  if (const Result<void> health = health_; !health && open_bytes_ > 0) {
+    lock.unlock();
+    return done(health.error());
+  }
   is_held_ = true;
   waiters_.push_back({applied_, std::move(done), true});
   pool_->schedule(*this);
@@ -222,14 +241,13 @@ void Memtables::settle() {
 
 /// Damage is never forgotten, whatever fails after it.
 void Memtables::fail(const Error& error) {
-  if (health_ || health_.error() != Errc::damaged) health_ = error;
+  if (health_ || health_.error() != Errc::damaged) health_ = as_shortage(error);
   has_failed_ = true;
 }
 
 bool Memtables::needs_reopening() {
   const Lock lock(pool_->mutex_);
-  return has_failed_ &&
-         (health_.error() == Errc::out_of_space || health_.error() == Errc::io_error);
+  return has_failed_ && health_.error() == Errc::out_of_space;
 }
 
 std::size_t Memtables::unflushed_bytes() const {
@@ -254,11 +272,7 @@ Result<void> Memtables::repeat_writes(const OpenDatabase& successor, Position it
   note_sealed();
   return alone(lock, [&]() -> Result<void> {
     for (const Sealed& sealed : sealed_) {
-      for (const auto& [position, data] : sealed.writes) {
-        if (position <= its_applied) continue;
-        rocksdb::WriteBatch batch(data);
-        if (auto written = successor.write(batch); !written) return written;
-      }
+      if (auto written = sealed.writes.repeat(its_applied, successor); !written) return written;
     }
     return {};
   });
@@ -293,9 +307,10 @@ void Memtables::plan_retry() {
 void Memtables::forget_durable(Lock& lock, Position durable) {
   if (has_failed_) return;
   durable_ = std::max(durable_, durable);
-  std::vector<Writes> unneeded;
+  std::vector<WriteCopies> unneeded;
   for (; !sealed_.empty() && sealed_.front().last <= durable; sealed_.pop_front()) {
     pool_->all_bytes_ -= sealed_.front().bytes;
+    database_->filters().on_flushed(sealed_.front().last.index, sealed_.front().cluster_time);
     unneeded.push_back(std::move(sealed_.front().writes));
   }
   lock.unlock();

@@ -14,6 +14,7 @@
 
 #include "rocks/own_rows.hpp"
 #include "rocks/pool.hpp"
+#include "rocks/write_copies.hpp"
 
 namespace raftkit::rocks {
 
@@ -40,12 +41,15 @@ class Memtables final : private OpenDatabase::Observer {
   /// Fails if the database cannot flush, and either RocksDB or the pool takes nothing more.
   [[nodiscard]] Result<void> check_takes_writes();
   /// Waits while the pool is full and a flush is running. After out_of_space, nothing was written.
-  [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch, Position applied);
+  [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch,
+                                   Position applied,
+                                   std::uint64_t cluster_time);
   /// Returns whether a sync would begin another flush.
   [[nodiscard]] bool has_unsealed_writes();
   /// Makes all writes so far durable.
   void sync(Done done);
-  /// Does the same, and flushes no later write until `done` has returned.
+  /// Does the same, and flushes no later write until `done` has returned. If it cannot begin the
+  /// flush, it calls `done` at once.
   void sync_and_hold(Done done);
   /// Waits until all syncs are answered.
   void settle();
@@ -60,11 +64,11 @@ class Memtables final : private OpenDatabase::Observer {
  private:
   friend class Pool;
   using Lock = std::unique_lock<std::mutex>;
-  using Writes = std::vector<std::pair<Position, std::string>>;
   struct Sealed {
     Position last;
+    std::uint64_t cluster_time = 0;
     std::size_t bytes = 0;
-    Writes writes;
+    WriteCopies writes;
   };
   struct Waiter {
     Position position;
@@ -102,15 +106,17 @@ class Memtables final : private OpenDatabase::Observer {
   const std::shared_ptr<OpenDatabase> database_;
   storage::Disk& disk_;
   const std::size_t most_held_bytes_;  // With more, RocksDB might flush by itself.
+  const std::size_t most_open_bytes_;  // The rest of the buffers is for writes during the flush.
   const std::size_t arena_bytes_;
   std::uint64_t free_bytes_ = 0;  // of the disk; only the owner uses this and the next one
   std::size_t bytes_until_look_ = 0;
 
   Position applied_;
+  std::uint64_t cluster_time_ = 0;  // of the last write
   Position sealed_up_to_;
   Position durable_;
   std::size_t open_bytes_ = 0;
-  Writes open_writes_;
+  WriteCopies open_writes_;
   std::deque<Sealed> sealed_;
   std::deque<Waiter> waiters_;
   Result<void> health_;      // why it cannot flush

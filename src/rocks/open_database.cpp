@@ -2,29 +2,52 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstdlib>
 #include <limits>
 #include <mutex>
 #include <rocksdb/convenience.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/utilities/checkpoint.h>
+#include <system_error>
+
+#include "rocks/level_sizes.hpp"
 
 namespace raftkit::rocks {
 
 namespace {
 
-/// RocksDB starts all of these threads for each column family, even if it has no table to open.
-int opening_threads_for(const std::string& directory, const rocksdb::DBOptions& options) {
-  constexpr std::size_t files_per_thread = 16;
-  std::vector<std::string> files;
-  if (!options.env->GetChildren(directory, &files).ok()) files.clear();
-  return std::min(options.max_file_opening_threads,
-                  static_cast<int>(files.size() / files_per_thread) + 1);
+/// RocksDB makes some of its static objects when it opens the first database, so they end before a
+/// global Service does. From then on a database cannot be closed, and is left as after a kill.
+std::atomic<bool>& is_process_ending() {
+  static std::atomic<bool> is_ending = false;
+  return is_ending;
+}
+
+Result<void> open_rocksdb(const Settings& settings,
+                          const std::string& directory,
+                          std::vector<rocksdb::ColumnFamilyHandle*>& handles,
+                          std::unique_ptr<rocksdb::DB>& database) try {
+#if ROCKSDB_MAJOR >= 10
+  const auto status =
+      rocksdb::DB::Open(settings.database, directory, settings.families, &handles, &database);
+#else
+  rocksdb::DB* opened = nullptr;
+  const auto status =
+      rocksdb::DB::Open(settings.database, directory, settings.families, &handles, &opened);
+  database.reset(opened);
+#endif
+  [[maybe_unused]] static const int registered = std::atexit([] { is_process_ending() = true; });
+  return result_of(status);
+} catch (const std::system_error& failure) {
+  return Error(Errc::out_of_space, std::string("RocksDB cannot start a thread: ") + failure.what());
 }
 
 }  // namespace
 
 class OpenDatabase::Listener final : public rocksdb::EventListener {
  public:
+  explicit Listener(std::shared_ptr<Filters> filters) : filters_(std::move(filters)) {}
+
   void set_observer(Observer* observer) {
     const std::lock_guard lock(mutex_);
     observer_ = observer;
@@ -32,10 +55,12 @@ class OpenDatabase::Listener final : public rocksdb::EventListener {
   }
 
   void OnMemTableSealed(const rocksdb::MemTableInfo& /*info*/) override {
+    filters_->on_sealed();
     const std::lock_guard lock(mutex_);
     if (observer_ != nullptr) observer_->on_sealed();
   }
-  void OnFlushCompleted(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& /*info*/) override {
+  void OnFlushCompleted(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& info) override {
+    levels.on_flushed(info.cf_name, info.table_properties.data_size);
     const std::lock_guard lock(mutex_);
     if (observer_ != nullptr) observer_->on_flushed();
   }
@@ -55,8 +80,10 @@ class OpenDatabase::Listener final : public rocksdb::EventListener {
   }
 
   std::atomic<bool> has_failed_compaction = false;
+  LevelSizes levels;
 
  private:
+  std::shared_ptr<Filters> filters_;
   std::mutex mutex_;  // guards what follows, and is held during the observer's calls
   Observer* observer_ = nullptr;
   Result<void> early_failure_;
@@ -68,22 +95,16 @@ Result<std::shared_ptr<OpenDatabase>> OpenDatabase::open(
     return std::move(listed).error();
   auto self = std::make_shared<OpenDatabase>();
   self->settings_ = settings;
-  self->listener_ = std::make_shared<Listener>();
+  self->listener_ = std::make_shared<Listener>(self->filters_);
   settings.database.listeners.push_back(self->listener_);
-  settings.database.max_file_opening_threads = opening_threads_for(*directory, settings.database);
-  for (auto& [name, family] : settings.families) {
-    if (self->postpones(family)) family.disable_auto_compactions = true;
+  for (rocksdb::ColumnFamilyDescriptor& family : settings.families) {
+    self->filters_->take_over(family.options);
+    self->listener_->levels.take_over(family);
+    if (self->postpones(family.options)) family.options.disable_auto_compactions = true;
   }
-#if ROCKSDB_MAJOR >= 10
-  const auto status = rocksdb::DB::Open(
-      settings.database, *directory, settings.families, &self->handles_, &self->owned_);
+  if (auto opened = open_rocksdb(settings, *directory, self->handles_, self->owned_); !opened)
+    return std::move(opened).error();
   self->db = self->owned_.get();
-#else
-  const auto status = rocksdb::DB::Open(
-      settings.database, *directory, settings.families, &self->handles_, &self->db);
-  self->owned_.reset(self->db);
-#endif
-  if (auto opened = result_of(status); !opened) return std::move(opened).error();
   self->directory_ = std::move(directory);
   for (rocksdb::ColumnFamilyHandle* handle : self->handles_)
     self->families.emplace(handle->GetName(), handle);
@@ -120,14 +141,17 @@ Result<void> OpenDatabase::start_compactions() const {
   return result_of(db->EnableAutoCompaction(waiting));
 }
 
-void OpenDatabase::stop_filters() const {
-  if (std::ranges::any_of(
-          settings_.families, has_filter, &rocksdb::ColumnFamilyDescriptor::options))
-    rocksdb::CancelAllBackgroundWork(db, /*wait=*/true);
+void OpenDatabase::maybe_adjust_levels() const {
+  listener_->levels.maybe_adjust(*this);
+}
+
+void OpenDatabase::retire() {
+  filters_->stop();
+  is_retired_ = true;
 }
 
 void OpenDatabase::abandon() const {
-  if (settings_.overlay != nullptr) return;
+  if (settings_.overlay != nullptr || is_process_ending()) return;
   // The option takes effect even if RocksDB cannot save it.
   (void)db->SetDBOptions({{"avoid_flush_during_shutdown", "true"}});
   rocksdb::CancelAllBackgroundWork(db, /*wait=*/true);
@@ -142,8 +166,16 @@ void OpenDatabase::set_observer(Observer* observer) const {
 }
 
 OpenDatabase::~OpenDatabase() {
+  if (is_process_ending()) {
+    [[maybe_unused]] const rocksdb::DB* const left_open = owned_.release();
+    return;
+  }
   for (const auto& [name, handle] : families)
     (void)db->DestroyColumnFamilyHandle(handle);
+  owned_.reset();
+  // The program's manager forgets only the files that RocksDB deletes.
+  if (is_retired_ && settings_.database.sst_file_manager != nullptr)
+    (void)rocksdb::DestroyDB(*directory_, {settings_.database, {}});
 }
 
 std::uint64_t OpenDatabase::sum_of(const std::string& property) const {
@@ -154,7 +186,7 @@ std::uint64_t OpenDatabase::sum_of(const std::string& property) const {
 Result<void> OpenDatabase::write(rocksdb::WriteBatch& batch) const {
   rocksdb::WriteOptions unlogged;
   unlogged.disableWAL = true;
-  return result_of(db->Write(unlogged, &batch));
+  return as_shortage(result_of(db->Write(unlogged, &batch)));
 }
 
 Result<void> OpenDatabase::seal() const {
@@ -172,7 +204,7 @@ Result<void> OpenDatabase::checkpoint(const std::string& path) const {
   auto status = rocksdb::Checkpoint::Create(db, &made);
   const std::unique_ptr<rocksdb::Checkpoint> maker(made);
   if (status.ok()) status = maker->CreateCheckpoint(path, never_flush);
-  return result_of(status);
+  return as_shortage(result_of(status));
 }
 
 Result<void> OpenDatabase::flush() const {

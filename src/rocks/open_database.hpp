@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/interface.hpp"
+#include "rocks/filters.hpp"
 #include "rocks/settings.hpp"
 
 namespace raftkit::rocks {
@@ -23,8 +24,6 @@ class OpenDatabase : public RocksDbStateMachine::Database {
     virtual void on_failed(const Error& error) = 0;
   };
 
-  /// No compaction filter runs before start_compactions(), because it may look at the current
-  /// database.
   [[nodiscard]] static Result<std::shared_ptr<OpenDatabase>> open(
       std::shared_ptr<const std::string> directory, Settings settings);
 
@@ -36,14 +35,16 @@ class OpenDatabase : public RocksDbStateMachine::Database {
   ~OpenDatabase();
 
   [[nodiscard]] Result<void> start_compactions() const;
-  /// Afterwards the database only serves reads.
-  void stop_filters() const;
-  /// Does the same without a flush, and waits until no job changes a file.
+  void maybe_adjust_levels() const;
+  /// Waits until no job changes a file. Afterwards the database only serves reads.
   void abandon() const;
+  /// Notes that another database has taken its place, so that its files go with it.
+  void retire();
   /// Waits for a running call of the previous observer. `observer` may be null.
   void set_observer(Observer* observer) const;
 
   [[nodiscard]] const std::string& directory() const { return *directory_; }
+  [[nodiscard]] Filters& filters() const { return *filters_; }
   [[nodiscard]] bool has_failed_compaction() const;
   [[nodiscard]] const Settings& settings() const { return settings_; }
   [[nodiscard]] rocksdb::ColumnFamilyHandle* own() const { return own_; }
@@ -62,16 +63,17 @@ class OpenDatabase : public RocksDbStateMachine::Database {
 
   [[nodiscard]] Result<void> check_stand_ins() const;
   [[nodiscard]] bool postpones(const rocksdb::ColumnFamilyOptions& family) const {
-    return !family.disable_auto_compactions &&
-           (has_filter(family) || settings_.postpones_compactions);
+    return !family.disable_auto_compactions && settings_.postpones_compactions;
   }
 
   std::shared_ptr<const std::string> directory_;
   Settings settings_;
+  std::shared_ptr<Filters> filters_ = std::make_shared<Filters>();
   std::shared_ptr<Listener> listener_;
   std::unique_ptr<rocksdb::DB> owned_;
   std::vector<rocksdb::ColumnFamilyHandle*> handles_;
   rocksdb::ColumnFamilyHandle* own_ = nullptr;
+  bool is_retired_ = false;
 };
 
 }  // namespace raftkit::rocks

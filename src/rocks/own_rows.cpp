@@ -86,18 +86,6 @@ Result<void> outcome_of(const rocksdb::Iterator& rows, const Result<void>& loade
   return loaded;
 }
 
-/// RocksDB may refuse a range beside a row cache, which a program can turn on after a kill. No
-/// range may begin at a row's key, because the two would share the memtable's hint for insertions.
-rocksdb::Status delete_journal(const OpenDatabase& database, rocksdb::WriteBatch& batch) {
-  if (database.settings().database.row_cache == nullptr)
-    return batch.DeleteRange(database.own(), kJournalPrefix, kAfterJournal);
-  const auto rows = rows_of(database);
-  rocksdb::Status status;
-  for (rows->Seek(kJournalPrefix); status.ok() && is_in_journal(*rows); rows->Next())
-    status = batch.Delete(database.own(), rows->key());
-  return status.ok() ? rows->status() : status;
-}
-
 Error missing_journal(const OpenDatabase& database) {
   return {Errc::corrupt_data, database.directory() + " has lost the journal of its sessions"};
 }
@@ -183,9 +171,8 @@ Result<Position> OwnRows::complete(const OpenDatabase& database,
                                    Index index,
                                    std::optional<Applied> request) {
   constexpr std::size_t large_answer_bytes = 1'024;
-  // A large answer would be written twice. With a row cache, each row would need a deletion.
-  const bool needs_no_journal = !request || request->answer.size() > large_answer_bytes ||
-                                database.settings().database.row_cache != nullptr;
+  // A large answer would be written twice.
+  const bool needs_no_journal = !request || request->answer.size() > large_answer_bytes;
   if (position_.is_folded ? needs_no_journal : journal_bytes_ >= kMostJournalBytes)
     return fold(database, batch, index);
   const Bytes note = request ? sessions::StoredTable::note_of(*std::move(request)) : Bytes();
@@ -201,7 +188,9 @@ Result<Position> OwnRows::fold(const OpenDatabase& database,
                                rocksdb::WriteBatch& batch,
                                Index index) const {
   auto status = batch.Put(database.own(), kAppliedKey, to_string(index));
-  if (status.ok() && !position_.is_folded) status = delete_journal(database, batch);
+  // No range may begin at a row's key, because the two would share the memtable's hint.
+  if (status.ok() && !position_.is_folded)
+    status = batch.DeleteRange(database.own(), kJournalPrefix, kAfterJournal);
   for (const auto& [key, value] : sessions_.changes()) {
     if (!status.ok()) break;
     status = value ? batch.Put(database.own(), kSessionPrefix + key, *value)
@@ -228,8 +217,10 @@ Result<void> OwnRows::renumber(const OpenDatabase& database, Index index) {
   rocksdb::WriteBatch batch;
   if (const auto folded = rows.fold(database, batch, index); !folded) return folded.error();
   // A session's ID is an index, so the new log would give out those of another cluster again.
+  // The first record stays, because stored deadlines count from its time.
   if (found->index > index) {
-    const auto status = batch.DeleteRange(database.own(), kSessionPrefix, kAfterSessions);
+    const std::string after_time = kSessionPrefix + std::string(kIndexBytes + 1, '\0');
+    const auto status = batch.DeleteRange(database.own(), after_time, kAfterSessions);
     if (!status.ok()) return result_of(status);
   }
   return database.write(batch);

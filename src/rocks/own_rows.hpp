@@ -53,6 +53,7 @@ class OwnRows {
   [[nodiscard]] Applied apply(const Command& command,
                               const sessions::StoredTable::CarryOut& carry_out);
   void tell_clock() const { sessions_.tell_clock(); }
+  [[nodiscard]] std::uint64_t cluster_time() const { return sessions_.cluster_time(); }
 
   /// Adds a row of the journal or a fold to the writes of the entry at `index`. `request` is empty
   /// for an entry that no session has seen. on_written() must get the result.

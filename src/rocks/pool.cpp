@@ -20,14 +20,9 @@ namespace rocks {
 
 namespace {
 
-/// Returns what the cache gets of a pool.
+/// Returns what the cache gets of a pool. The memtables and their copies together get as much.
 constexpr std::size_t share_of(std::size_t pool_bytes) {
   return pool_bytes / 8 * 3;
-}
-
-/// The copies of their writes take at most as much again.
-constexpr std::size_t memtables_share_of(std::size_t pool_bytes) {
-  return pool_bytes / 4;
 }
 
 /// RocksDB would choose 64 shards, and drops a block that is larger than its shard.
@@ -36,14 +31,14 @@ std::shared_ptr<rocksdb::Cache> make_cache(std::size_t bytes) {
   return rocksdb::NewLRUCache(bytes, shard_bits);
 }
 
-/// At seven eighths of its size, a manager flushes whichever database is written next, however
-/// small its memtables are. The pool stays below that.
-std::size_t memtable_bytes_for(const RocksDbOptions& options, const StateMachineHome& home) {
+/// Returns the memory for the memtables and their copies. At seven eighths of its size, a manager
+/// flushes whichever database is written next, however small its memtables are.
+std::size_t write_bytes_for(const RocksDbOptions& options, const StateMachineHome& home) {
   const auto& manager = options.database.write_buffer_manager;
   if (manager != nullptr && manager->enabled()) return manager->buffer_size() / 4 * 3;
-  if (home.is_placed) return memtables_share_of(RocksDbPool::kDefaultBytes);
-  std::size_t bytes =
-      std::max(share_of(RocksDbPool::kDefaultBytes), options.database.db_write_buffer_size);
+  std::size_t bytes = share_of(RocksDbPool::kDefaultBytes);
+  if (home.is_placed) return bytes;
+  bytes = std::max(bytes, options.database.db_write_buffer_size);
   const auto make_room = [&bytes](const rocksdb::ColumnFamilyOptions& family) {
     const auto buffers = static_cast<std::size_t>(std::max(family.max_write_buffer_number, 2));
     bytes = std::max(bytes, buffers * family.write_buffer_size);
@@ -86,7 +81,7 @@ std::shared_ptr<rocksdb::Cache> claim_cache_of_process(const std::shared_ptr<con
 
 std::shared_ptr<Pool> Pool::with_limit(std::size_t bytes) {
   const std::size_t limit = std::max(bytes, std::size_t{16} << 20);
-  return std::make_shared<Pool>(memtables_share_of(limit), make_cache(share_of(limit)));
+  return std::make_shared<Pool>(share_of(limit), make_cache(share_of(limit)));
 }
 
 std::shared_ptr<Pool> Pool::of_process(const RocksDbOptions& options,
@@ -94,7 +89,7 @@ std::shared_ptr<Pool> Pool::of_process(const RocksDbOptions& options,
   static std::mutex mutex;  // guards pools
   static std::map<std::pair<const void*, std::size_t>, std::weak_ptr<Pool>> pools;
   const auto& manager = options.database.write_buffer_manager;
-  const std::size_t bytes = memtable_bytes_for(options, home);
+  const std::size_t bytes = write_bytes_for(options, home);
   const std::lock_guard lock(mutex);
   std::erase_if(pools, [](const auto& each) { return each.second.expired(); });
   auto& known = pools[{manager != nullptr && manager->enabled() ? manager.get() : nullptr, bytes}];

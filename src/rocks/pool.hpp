@@ -27,8 +27,9 @@ class Memtables;
 /// Thread-safe.
 class Pool {
  public:
-  Pool(std::size_t memtable_bytes, std::shared_ptr<rocksdb::Cache> cache)
-      : memtable_limit_(memtable_bytes), cache_(std::move(cache)) {}
+  /// Half of `write_bytes` is for the memtables, and half for the copies of their writes.
+  Pool(std::size_t write_bytes, std::shared_ptr<rocksdb::Cache> cache)
+      : memtable_limit_(write_bytes / 2), cache_(std::move(cache)) {}
   Pool(const Pool&) = delete;
   Pool(Pool&&) = delete;
   Pool& operator=(const Pool&) = delete;

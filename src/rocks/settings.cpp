@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <mutex>
 #include <rocksdb/comparator.h>
+#include <rocksdb/memtablerep.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/options_util.h>
@@ -15,6 +16,7 @@
 
 #include "raftkit/log_sink.hpp"
 
+#include "base/full_disk.hpp"
 #include "rocks/memory_overlay.hpp"
 #include "rocks/pool.hpp"
 
@@ -71,18 +73,43 @@ class NamedComparator final : public rocksdb::Comparator {
   std::string name_;
 };
 
-/// Returns a value from the database's OPTIONS file, or nothing. RocksDB's own parser drops the
-/// name of a comparator that it does not know.
-std::string stored_option(const std::string& directory,
-                          const std::string& section,
-                          const std::string& name) {
+/// Gives a prefix extractor another name. In a SeekForPrev, RocksDB then ignores the filters and
+/// hash indexes of the tables that were written without make_tables_safe().
+class RenamedPrefixes final : public rocksdb::SliceTransform {
+ public:
+  explicit RenamedPrefixes(std::shared_ptr<const SliceTransform> given)
+      : given_(std::move(given)), name_("raftkit." + given_->GetId()) {}
+
+  [[nodiscard]] const char* Name() const override { return name_.c_str(); }
+  [[nodiscard]] rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
+    return given_->Transform(key);
+  }
+  [[nodiscard]] bool InDomain(const rocksdb::Slice& key) const override {
+    return given_->InDomain(key);
+  }
+  bool FullLengthEnabled(std::size_t* bytes) const override {
+    return given_->FullLengthEnabled(bytes);
+  }
+
+ private:
+  std::shared_ptr<const SliceTransform> given_;
+  std::string name_;
+};
+
+/// Returns a value from the database's OPTIONS file, or an empty text. RocksDB's own parser drops
+/// the name of a comparator that it does not know. Errors: out_of_space.
+Result<std::string> stored_option(const std::string& directory,
+                                  const std::string& section,
+                                  const std::string& name) {
   std::string file;
   std::string text;
-  if (!rocksdb::GetLatestOptionsFileName(directory, rocksdb::Env::Default(), &file).ok() ||
-      !rocksdb::ReadFileToString(rocksdb::Env::Default(), directory + "/" + file, &text).ok())
-    return {};
+  auto status = rocksdb::GetLatestOptionsFileName(directory, rocksdb::Env::Default(), &file);
+  if (status.ok())
+    status = rocksdb::ReadFileToString(rocksdb::Env::Default(), directory + "/" + file, &text);
+  if (const auto read = result_of(status); !read && read.error() == Errc::out_of_space)
+    return read.error();
   const std::size_t line = text.find(" " + name + "=", text.find("[" + section + "]"));
-  if (line == std::string::npos) return {};
+  if (line == std::string::npos) return std::string();
   const std::size_t value = text.find('=', line) + 1;
   return text.substr(value, text.find('\n', value) - value);
 }
@@ -113,11 +140,28 @@ const char* objection_to(const rocksdb::ColumnFamilyOptions& family) {
   return nullptr;
 }
 
-void turn_checksums_on(rocksdb::ColumnFamilyOptions& family) {
+/// A hash index hides rows from SeekForPrev. Before RocksDB 9.5, so does a partitioned filter that
+/// holds only prefixes.
+void make_tables_safe(rocksdb::ColumnFamilyOptions& family) {
   Tables tables = tables_of(family);
-  if (tables.checksum != rocksdb::kNoChecksum) return;
-  tables.checksum = rocksdb::kCRC32c;
+  const bool has_only_prefixes = tables.filter_policy != nullptr && !tables.whole_key_filtering;
+  const bool may_hide_rows = family.prefix_extractor != nullptr &&
+                             (has_only_prefixes || tables.index_type == Tables::kHashSearch);
+  if (!may_hide_rows && tables.checksum != rocksdb::kNoChecksum) return;
+  if (tables.checksum == rocksdb::kNoChecksum) tables.checksum = rocksdb::kCRC32c;
+  if (may_hide_rows) {
+    tables.partition_filters = false;
+    if (tables.index_type == Tables::kHashSearch) tables.index_type = Tables::kBinarySearch;
+    family.prefix_extractor = std::make_shared<RenamedPrefixes>(family.prefix_extractor);
+  }
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
+}
+
+/// Only a skip list seeks backwards, and a hint for its insertions can be damaged by a range.
+void make_memtables_safe(rocksdb::ColumnFamilyOptions& family) {
+  family.memtable_factory = std::make_shared<rocksdb::SkipListFactory>();
+  family.memtable_insert_with_hint_prefix_extractor = nullptr;
+  family.inplace_update_support = false;  // It would change what a digest is reading.
 }
 
 /// Indexes and filters grow with the data, so they go into the cache, in small pieces. An older
@@ -154,12 +198,12 @@ void share_default_cache(rocksdb::ColumnFamilyOptions& family, const StateMachin
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
 }
 
-/// None of this takes more memory than the program has allowed.
+/// The copies of the writes take the other half of each buffer.
 void let_pool_flush(rocksdb::ColumnFamilyOptions& family) {
+  family.write_buffer_size /= 2;
   if (family.arena_block_size == 0) family.arena_block_size = std::size_t{64} << 10;
   family.min_write_buffer_number_to_merge = 1;
   family.max_write_buffer_size_to_maintain = 0;
-  family.inplace_update_support = false;  // It would change what a digest is reading.
 }
 
 /// Its rows are short-lived, and each lands beside the last one with the same ten bytes in front.
@@ -191,6 +235,13 @@ rocksdb::DBOptions database_options(rocksdb::DBOptions options, const StateMachi
   options.best_efforts_recovery = false;  // It would hide lost files from the repair.
   options.unordered_write = false;        // A parallel read would see half a command.
   options.avoid_flush_during_recovery = options.allow_2pc = options.enable_pipelined_write = false;
+  options.row_cache = nullptr;            // It can bring the keys of a deleted range back.
+  options.recycle_log_file_num = 0;       // RocksDB 9.1 refuses writes without a log beside it.
+  options.persist_stats_to_disk = false;  // Its column family would differ on each member.
+  // RocksDB ends the process if it cannot start one of these threads.
+  options.max_file_opening_threads = 1;
+  options.max_subcompactions = 1;
+  options.db_write_buffer_size /= 2;
   options.manifest_preallocation_size = std::size_t{64} << 10;
   // The simulator runs the destructor for a crash.
   if (home.simulated_clock != nullptr) options.avoid_flush_during_shutdown = true;
@@ -216,6 +267,8 @@ Result<void> result_of(const rocksdb::Status& status) {
   if (message.starts_with("RocksDB: Corruption: Error: Could not perform merge") ||
       message.starts_with("RocksDB: Corruption: Merge operator failed"))
     return Error(Errc::state_machine_failed, message + " (the merge operator must not fail)");
+  // RocksDB may wrap it into any other error.
+  if (base::lacks_descriptor(message)) return Error(Errc::out_of_space, message);
   const bool is_read = call.starts_with("While ") && call.find("read") != std::string_view::npos;
   if (status.IsCorruption() || status.IsPathNotFound() || (is_read && ends_with(EIO)))
     return Error(Errc::damaged, message);
@@ -224,6 +277,11 @@ Result<void> result_of(const rocksdb::Status& status) {
   if (status.IsTryAgain()) return Error(Errc::overloaded, message);
   const bool is_option = status.IsInvalidArgument() || status.IsNotSupported();
   return Error(is_option ? Errc::invalid_option : Errc::io_error, message);
+}
+
+Result<void> as_shortage(const Result<void>& outcome) {
+  if (outcome || outcome.error() != Errc::io_error) return outcome;
+  return Error(Errc::out_of_space, outcome.error().message());
 }
 
 Result<Settings> Settings::make(const RocksDbOptions& options,
@@ -252,13 +310,15 @@ Result<Settings> Settings::make(const RocksDbOptions& options,
       return Error(Errc::invalid_option,
                    "RocksDbOptions, column family \"" + name + "\": " + objection);
     options.pool ? bound_by_cache(family, cache) : share_default_cache(family, home);
-    turn_checksums_on(family);
+    make_tables_safe(family);
+    if (name != kOwnFamily) make_memtables_safe(family);
+    family.compression_opts.parallel_threads = 1;  // as for max_subcompactions
+    family.bottommost_compression_opts.parallel_threads = 1;
     let_pool_flush(family);
     // The pool bounds the memtables, so a write need not wait for the flush of an earlier one.
     if (is_pooled) family.max_write_buffer_number = std::max(family.max_write_buffer_number, 16);
     // The simulator copies the files.
-    if (given.disable_auto_compactions || home.simulated_clock != nullptr)
-      family.disable_auto_compactions = true;
+    if (home.simulated_clock != nullptr) family.disable_auto_compactions = true;
   }
   return settings;
 }
@@ -268,7 +328,7 @@ Settings Settings::for_staging() const {
   Settings staging = *this;
   staging.postpones_compactions = staging.database.avoid_flush_during_shutdown = true;
   staging.database.write_buffer_manager = nullptr;
-  staging.database.row_cache = nullptr;  // RocksDB may refuse to delete a range beside it.
+  staging.database.sst_file_manager = nullptr;  // It would count the files under both names.
   return staging;
 }
 
@@ -286,13 +346,16 @@ Settings Settings::for_full_disk() const {
 Result<void> Settings::add_stored_families(const std::string& directory) {
   std::vector<std::string> stored;
   auto listed = result_of(rocksdb::DB::ListColumnFamilies(database, directory, &stored));
-  if (!listed && !database.create_if_missing) return listed;
+  if (!listed && (!database.create_if_missing || listed.error() == Errc::out_of_space))
+    return listed;
   for (const std::string& name : stored) {
     if (std::ranges::count(families, name, &Family::name) > 0) continue;
     rocksdb::ColumnFamilyOptions family = families.front().options;
     family.compaction_filter = nullptr;
     family.compaction_filter_factory = nullptr;
-    const std::string order = stored_option(directory, "CFOptions \"" + name + "\"", "comparator");
+    const auto stored_order = stored_option(directory, "CFOptions \"" + name + "\"", "comparator");
+    if (!stored_order) return stored_order.error();
+    const std::string& order = *stored_order;
     for (const auto* known :
          {rocksdb::BytewiseComparator(), rocksdb::ReverseBytewiseComparator()}) {
       if (order == known->Name()) family.comparator = known;
@@ -308,7 +371,9 @@ Result<void> Settings::add_stored_families(const std::string& directory) {
 }
 
 Result<void> check_has_own_log(const std::string& directory) {
-  const std::string elsewhere = stored_option(directory, "DBOptions", "wal_dir");
+  const auto stored = stored_option(directory, "DBOptions", "wal_dir");
+  if (!stored) return stored.error();
+  const std::string& elsewhere = *stored;
   std::vector<std::string> names;
   if (elsewhere.empty() || !rocksdb::Env::Default()->GetChildren(directory, &names).ok() ||
       std::ranges::any_of(names, [](const std::string& name) { return name.ends_with(".log"); }))

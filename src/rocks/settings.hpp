@@ -19,6 +19,8 @@ inline constexpr const char* kOwnFamily = "raftkit";
 /// Returns `damaged`, out_of_space, overloaded, invalid_option, state_machine_failed or io_error
 /// for a status that is no success.
 [[nodiscard]] Result<void> result_of(const rocksdb::Status& status);
+/// Gives an io_error the code out_of_space. It is for writes that can be repeated later.
+[[nodiscard]] Result<void> as_shortage(const Result<void>& outcome);
 
 [[nodiscard]] inline bool has_filter(const rocksdb::ColumnFamilyOptions& family) {
   return family.compaction_filter != nullptr || family.compaction_filter_factory != nullptr;

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <future>
 #include <optional>
+#include <rocksdb/convenience.h>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "rocks/view.hpp"
 
@@ -14,7 +16,6 @@ namespace {
 
 using Names = std::set<std::string>;
 
-/// Each read has an iterator of its own, because an iterator keeps memtables and files alive.
 class Rows final : public SnapshotSource {
  public:
   Rows(const DatabasePtr& database, Names families, SessionRecords unfolded)
@@ -26,7 +27,7 @@ class Rows final : public SnapshotSource {
     while (pending_.size() < buffer.size() && !left_.empty()) {
       if (auto sound = read_family(*left_.begin(), buffer.size()); !sound)
         return std::move(sound).error();
-      if (!next_key_) left_.erase(left_.begin());
+      if (rows_ == nullptr) left_.erase(left_.begin());
     }
     const std::size_t count = std::min(buffer.size(), pending_.size());
     std::ranges::copy(std::as_bytes(std::span(pending_).first(count)), buffer.begin());
@@ -35,22 +36,32 @@ class Rows final : public SnapshotSource {
   }
 
  private:
-  /// An empty family adds nothing, so a release may create one before the others have it.
-  Result<void> read_family(const std::string& name, std::size_t bytes) {
+  /// An iterator keeps memtables and files alive, so it gives way when the family has new ones.
+  void maybe_seek(const std::string& name) {
+    rocksdb::ColumnFamilyHandle* const family = view_->families.at(name);
+    std::uint64_t files = 0;
+    view_->db->GetIntProperty(family, rocksdb::DB::Properties::kCurrentSuperVersionNumber, &files);
+    if (std::exchange(files_, files) == files && rows_ != nullptr) return;
+    std::optional<std::string> next;
+    if (name == kOwnFamily) next = kSessionPrefix;
+    if (rows_ != nullptr) next = rows_->key().ToString();
     rocksdb::ReadOptions options;
     options.fill_cache = false;
     options.total_order_seek = true;
-    const std::unique_ptr<rocksdb::Iterator> rows(
-        view_->db->NewIterator(options, view_->families.at(name)));
-    next_key_ || name == kOwnFamily ? rows->Seek(next_key_.value_or(kSessionPrefix))
-                                    : rows->SeekToFirst();
-    for (; rows->Valid() && pending_.size() < bytes; rows->Next()) {
-      if (name != kOwnFamily || !add_unfolded_up_to(rows->key().ToStringView().substr(1)))
-        add(name, rows->key(), rows->value());
+    rows_.reset(view_->db->NewIterator(options, family));
+    next ? rows_->Seek(*next) : rows_->SeekToFirst();
+  }
+
+  /// An empty family adds nothing, so a release may create one before the others have it.
+  Result<void> read_family(const std::string& name, std::size_t bytes) {
+    maybe_seek(name);
+    for (; rows_->Valid() && pending_.size() < bytes; rows_->Next()) {
+      if (name != kOwnFamily || !add_unfolded_up_to(rows_->key().ToStringView().substr(1)))
+        add(name, rows_->key(), rows_->value());
     }
-    next_key_ = rows->Valid() ? std::optional(rows->key().ToString()) : std::nullopt;
-    if (name == kOwnFamily && !next_key_) add_unfolded_up_to(std::nullopt);
-    return result_of(rows->status());
+    if (rows_->Valid()) return {};
+    if (name == kOwnFamily) add_unfolded_up_to(std::nullopt);
+    return result_of(std::exchange(rows_, nullptr)->status());
   }
 
   /// Returns whether a fold would replace or delete the record with the key `last`.
@@ -73,7 +84,8 @@ class Rows final : public SnapshotSource {
   DatabasePtr view_;
   Names left_;
   SessionRecords unfolded_;
-  std::optional<std::string> next_key_;
+  std::unique_ptr<rocksdb::Iterator> rows_;  // of the first family that is left; valid or null
+  std::uint64_t files_ = 0;                  // the number of the family's version that it reads
   std::string pending_;
 };
 
@@ -118,7 +130,7 @@ class Verified final : public SnapshotSource {
            Memtables& memtables,
            std::unique_ptr<SnapshotSource> checkpoint)
       : checkpoint_(std::move(checkpoint)),
-        unverified_(database),
+        database_(database),
         blobs_(hash_of(database, families_with_blobs(*database))) {
     for (const char* part :
          {"live-sst-files-size", "live-blob-file-size", "cur-size-all-mem-tables"})
@@ -136,34 +148,59 @@ class Verified final : public SnapshotSource {
   [[nodiscard]] std::uint64_t state_bytes() const override {
     return is_prepared() ? checkpoint_->state_bytes() : estimated_bytes_;
   }
-  [[nodiscard]] bool is_prepared() const override { return unverified_ == nullptr; }
+  [[nodiscard]] bool is_prepared() const override { return !made_.valid(); }
 
   void prepare() override {
-    if (!is_prepared()) verdict_ = verify();
-    blobs_.reset();
-    unverified_.reset();
+    if (is_prepared()) return;
+    if (const auto durable = made_.get(); !durable) verdict_ = durable.error();
+    database_->db->GetLiveFilesMetaData(&unverified_);
   }
 
   Result<std::size_t> read(std::span<std::byte> buffer) override {
     prepare();
     if (!verdict_) return verdict_.error();
-    return checkpoint_->read(buffer);
+    auto count = checkpoint_->read(buffer);
+    if (!count) return count;
+    if (verdict_ = verify(*count); !verdict_) return verdict_.error();
+    return count;
   }
 
  private:
-  /// A file that has left the database since the checkpoint was verified by its compaction. Only
-  /// the read of a row verifies its blob.
-  Result<void> verify() {
-    if (const auto durable = made_.get(); !durable) return durable.error();
-    Result<std::optional<std::uint64_t>> read = std::optional<std::uint64_t>();
-    while (read && !*read)
-      read = blobs_->step(std::size_t{1} << 20);
-    return read ? result_of(unverified_->db->VerifyChecksum()) : read.error();
+  /// Verifies as many bytes as were read, so that it keeps the reader's pace and ends with it. At
+  /// the end, it verifies the rest. Only the read of a row verifies its blob.
+  Result<void> verify(std::size_t bytes) {
+    for (read_bytes_ += bytes;
+         !unverified_.empty() && (bytes == 0 || verified_bytes_ < read_bytes_);
+         unverified_.pop_back()) {
+      if (auto sound = verify(unverified_.back()); !sound) return sound;
+      verified_bytes_ += unverified_.back().size;
+    }
+    while (blobs_ != nullptr) {
+      const auto read = blobs_->step(std::max(bytes, std::size_t{1} << 20));
+      if (!read) return read.error();
+      if (*read) blobs_.reset();
+      if (bytes > 0) break;
+    }
+    return {};
+  }
+
+  /// A file that has left the database since the checkpoint was verified by its compaction.
+  [[nodiscard]] Result<void> verify(const rocksdb::LiveFileMetaData& table) const {
+    const auto options =
+        database_->db->GetOptions(database_->families.at(table.column_family_name));
+    const std::string path = database_->directory() + "/" + table.relative_filename;
+    const auto status = rocksdb::VerifySstFileChecksum(
+        options, rocksdb::EnvOptions(options), {}, path, table.largest_seqno);
+    return status.ok() || options.env->FileExists(path).IsNotFound() ? Result<void>()
+                                                                     : result_of(status);
   }
 
   std::shared_ptr<SnapshotSource> checkpoint_;
-  std::shared_ptr<const OpenDatabase> unverified_;
+  std::shared_ptr<const OpenDatabase> database_;
   std::unique_ptr<DigestSource> blobs_;
+  std::vector<rocksdb::LiveFileMetaData> unverified_;
+  std::uint64_t read_bytes_ = 0;
+  std::uint64_t verified_bytes_ = 0;
   std::uint64_t estimated_bytes_ = 0;
   std::future<Result<Index>> made_;
   Result<void> verdict_;

@@ -15,7 +15,7 @@ namespace raftkit::rocks {
     const std::shared_ptr<const OpenDatabase>& database, SessionRecords unfolded);
 
 /// Returns a source of the present state. It prepares `checkpoint` when that state is flushed, and
-/// verifies the files of `database` before it reads it. A checkpoint is made of hard links, and
+/// verifies the files of `database` while it reads it. A checkpoint is made of hard links, and
 /// would otherwise carry a damaged block to a sound member.
 [[nodiscard]] std::unique_ptr<SnapshotSource> snapshot_of(
     const std::shared_ptr<const OpenDatabase>& database,

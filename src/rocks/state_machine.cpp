@@ -10,6 +10,7 @@
 
 #include "base/full_disk.hpp"
 #include "base/no_throw.hpp"
+#include "rocks/batch.hpp"
 #include "rocks/files.hpp"
 #include "rocks/sources.hpp"
 #include "rocks/view.hpp"
@@ -27,20 +28,14 @@ void throw_on_error(const Result<void>& result) {
   throw std::runtime_error(result.error().message());
 }
 
-class DatabaseSink final : public base::RepeatableSink {
- public:
-  explicit DatabaseSink(std::unique_ptr<SnapshotSink> files) : files_(std::move(files)) {}
-
-  Result<void> write(std::span<const std::byte> bytes) override { return files_->write(bytes); }
-  Result<void> commit() override { return files_->commit(); }
-  Result<bool> take_over(SnapshotSource& source) override { return files_->take_over(source); }
-
- private:
-  std::unique_ptr<SnapshotSink> files_;
+/// A read has lacked a descriptor for a table file.
+struct Shortage : std::runtime_error {
+  using std::runtime_error::runtime_error;
 };
 
 struct Pin {
   const RocksDbStateMachine* machine = nullptr;
+  std::shared_ptr<const void> read;
   rocks::DatabasePtr view;
 };
 
@@ -51,9 +46,10 @@ std::forward_list<const Pin*>& pins_of_thread() {
 
 }  // namespace
 
+/// It runs before main(), so that RocksDB's threads end only after a global Service has.
 template <int Major, int Minor>
 bool detail::build_raftkit_with_this_rocksdb_release() noexcept {
-  return true;
+  return rocksdb::Env::Default() != nullptr;
 }
 
 template bool
@@ -87,11 +83,13 @@ struct RocksDbStateMachine::Impl {
     if (!position) return position.error();
     if (what == Sessions::load) {
       if (auto loaded = rows.load(**opened); !loaded) return std::move(loaded).error();
+      written_time = rows.cluster_time();
     }
+    (*opened)->filters().on_flushed(position->index, written_time);
     memtables = std::make_unique<rocks::Memtables>(
         pool, *opened, is_simulated ? storage::posix_disk() : disk, *position);
-    are_compactions_started = false;
-    if (database != nullptr) database->stop_filters();
+    are_filters_started = are_compactions_started = false;
+    if (database != nullptr) database->retire();
     const std::lock_guard lock(mutex);
     database.swap(*opened);
     return position->index;
@@ -131,7 +129,7 @@ struct RocksDbStateMachine::Impl {
     if (replaced && has_failed_compaction) postpone_compactions();
     const Result<Index> index = replaced ? open(Sessions::keep) : replaced.error();
     reopened_at = Clock::now();
-    return reopened = index ? Result<void>() : index.error();
+    return reopened = index ? Result<void>() : rocks::as_shortage(index.error());
   }
 
   /// Each attempt of a compaction that does not fit fills the disk for the log and all groups.
@@ -157,6 +155,7 @@ struct RocksDbStateMachine::Impl {
     if (auto prepared = prepare(path, renumber); !prepared) return prepared;
     if (auto replaced = snapshots->make_current(path); !replaced) return replaced;
     applied = open();
+    if (!applied) applied = rocks::as_shortage(applied.error()).error();
     return applied ? Result<void>() : applied.error();
   }
 
@@ -174,15 +173,17 @@ struct RocksDbStateMachine::Impl {
 
   void write(Batch& batch, Index index, std::optional<OwnRows::Applied> request = {}) {
     rocksdb::WriteBatch& all = *batch.GetWriteBatch();
+    rocks::make_deletions_safe(all, *database);
     const auto position = rows.complete(*database, all, index, std::move(request));
     if (!position) throw_on_error(position.error());
     with_room([&] {
-      auto written = memtables->write(all, *position);
+      auto written = memtables->write(all, *position, rows.cluster_time());
       if (written || !memtables->needs_reopening()) return written;
       written = maybe_reopen();
-      return written ? memtables->write(all, *position) : written;
+      return written ? memtables->write(all, *position, rows.cluster_time()) : written;
     });
     rows.on_written(*position);
+    written_time = rows.cluster_time();
     applied = index;
     batch.Clear();
   }
@@ -196,7 +197,7 @@ struct RocksDbStateMachine::Impl {
     if (auto loaded = bring_in_step(); !loaded) return loaded;
     rocksdb::WriteBatch batch;
     const auto position = rows.fold(*database, batch, *applied);
-    auto written = position ? memtables->write(batch, *position) : position.error();
+    auto written = position ? memtables->write(batch, *position, written_time) : position.error();
     if (written) rows.on_written(*position);
     return written;
   }
@@ -210,6 +211,7 @@ struct RocksDbStateMachine::Impl {
   OwnRows rows;
   Result<storage::FileSnapshots> snapshots;
   Result<Index> applied = Index{0};  // an error while the database cannot be opened
+  std::uint64_t written_time = 0;    // the cluster time at `applied`
   std::mutex mutex;                  // guards `database` against readers on other threads
   std::shared_ptr<OpenDatabase> database;
   std::unique_ptr<rocks::Memtables> memtables;
@@ -218,19 +220,21 @@ struct RocksDbStateMachine::Impl {
   Clock::time_point compactions_due;
   std::chrono::seconds compaction_pause{0};
   bool are_compactions_started = false;
+  bool are_filters_started = false;
 };
 
 RocksDbStateMachine::RocksDbStateMachine(const StateMachineHome& home, RocksDbOptions options)
     : impl_(std::make_unique<Impl>(home, std::move(options))) {}
 
 RocksDbStateMachine::~RocksDbStateMachine() {
+  if (impl_->database != nullptr) impl_->database->filters().stop();
   // If this fails, the journal stays, and the next start reads it.
   static_cast<void>(base::no_throw(Errc::state_machine_failed, [this] { return impl_->fold(); }));
   impl_->memtables.reset();
-  if (impl_->database != nullptr) impl_->database->stop_filters();
 }
 
 std::shared_ptr<const RocksDbStateMachine::Database> RocksDbStateMachine::database() const {
+  if (const auto* filters = rocks::Filters::running_for(*this)) return filters->flushed_view();
   for (const Pin* pin : pins_of_thread()) {
     if (pin->machine == this) return pin->view;
   }
@@ -241,17 +245,20 @@ std::shared_ptr<const RocksDbStateMachine::Database> RocksDbStateMachine::databa
 
 std::shared_ptr<const void> RocksDbStateMachine::pin_state_for_thread() const {
   std::unique_lock lock(impl_->mutex);
-  const rocks::DatabasePtr live = impl_->database;
+  const auto live = impl_->database;
   lock.unlock();
   if (live == nullptr) return nullptr;
-  const auto pin = std::make_shared<const Pin>(Pin{this, rocks::view_of(live)});
+  const auto pin =
+      std::make_shared<const Pin>(Pin{this, live->filters().begin_read(), rocks::view_of(live)});
   pins_of_thread().push_front(pin.get());
   return {pin.get(), [pin](const Pin* /*same*/) { std::erase(pins_of_thread(), pin.get()); }};
 }
 
 bool RocksDbStateMachine::check(const rocksdb::Status& status) {
   if (status.IsNotFound() && !status.IsPathNotFound()) return false;
-  throw_on_error(rocks::result_of(status));
+  const auto outcome = rocks::result_of(status);
+  if (!outcome && outcome.error() == Errc::out_of_space) throw Shortage(outcome.error().message());
+  throw_on_error(outcome);
   return true;
 }
 
@@ -265,21 +272,31 @@ void RocksDbStateMachine::apply(std::span<const Command> commands,
   impl_->with_room([this] { return impl_->check_takes_writes(); });
   if (!impl_->are_compactions_started && Impl::Clock::now() >= impl_->compactions_due)
     impl_->are_compactions_started = impl_->database->start_compactions().has_value();
+  if (!std::exchange(impl_->are_filters_started, true))
+    impl_->database->filters().start(*this, *impl_->database);
+  impl_->database->maybe_adjust_levels();
   Batch batch(impl_->options.database.comparator, 0, /*overwrite_key=*/true);
   const sessions::StoredTable::CarryOut carry_out = [&](const Command& command) {
     return apply_command(command, *impl_->database, batch);
   };
   for (std::size_t i = 0; i < commands.size(); ++i) {
     std::optional<OwnRows::Applied> request;
-    try {
-      if (impl_->options.sessions) request = impl_->rows.apply(commands[i], carry_out);
-      results[i] = request ? request->answer : carry_out(commands[i]);
-    } catch (const DiskFull& full) {
-      throw_on_error(impl_->bring_in_step());
-      throw DiskFull(full.what(), i);
-    }
+    impl_->with_room([&]() -> Result<void> {
+      try {
+        if (auto loaded = impl_->bring_in_step(); !loaded) return loaded;
+        if (impl_->options.sessions) request = impl_->rows.apply(commands[i], carry_out);
+        results[i] = request ? request->answer : carry_out(commands[i]);
+        return {};
+      } catch (const Shortage& shortage) {
+        batch.Clear();
+        return Error(Errc::out_of_space, shortage.what());
+      } catch (const DiskFull& full) {
+        throw DiskFull(full.what(), i);
+      }
+    });
     impl_->write(batch, commands[i].id.index, std::move(request));
   }
+  impl_->with_room([this] { return impl_->bring_in_step(); });
   if (*impl_->applied != last.index) impl_->write(batch, last.index);
   if (impl_->options.sessions) impl_->rows.tell_clock();
 }
@@ -290,12 +307,11 @@ void RocksDbStateMachine::require_room_to_apply() {
 }
 
 Result<Index> RocksDbStateMachine::applied_index() {
+  if (const auto* filters = rocks::Filters::running_for(*this)) return filters->flushed_index();
   return impl_->applied;
 }
 
 void RocksDbStateMachine::async_sync(std::function<void(Result<Index>)> done) {
-  auto* const direct = done.target<base::SyncCallback>();
-  if (direct != nullptr) direct->survives_full_disk = true;
   if (!impl_->applied) return done(impl_->applied);
   // On a full disk the sync still succeeds if nothing is unflushed.
   if (auto whole = impl_->maybe_reopen();
@@ -303,9 +319,7 @@ void RocksDbStateMachine::async_sync(std::function<void(Result<Index>)> done) {
     return done(std::move(whole).error());
   // This keeps the journal out of the files. If it fails, the sync stores the journal instead.
   if (impl_->memtables->has_unsealed_writes()) static_cast<void>(impl_->fold());
-  // A callback of the program may rely on running inside this call, and so not beside apply().
-  if (!impl_->is_simulated && (direct != nullptr || survives_full_disk()))
-    return impl_->memtables->sync(std::move(done));
+  if (!impl_->is_simulated) return impl_->memtables->sync(std::move(done));
   Result<Index> durable = Errc::stopped;
   impl_->memtables->sync([&durable](const Result<Index>& outcome) { durable = outcome; });
   impl_->memtables->settle();
@@ -334,10 +348,9 @@ Result<std::unique_ptr<SnapshotSink>> RocksDbStateMachine::restore(const Snapsho
   if (!impl_->snapshots) return impl_->snapshots.error();
   // A sync must not be answered for a state that is gone.
   if (impl_->memtables != nullptr) impl_->memtables->settle();
-  auto sink = impl_->snapshots->restore([this, index = meta.last.index](const std::string& path) {
-    return impl_->install(path, index);
+  return impl_->snapshots->restore([this, index = meta.last.index](const std::string& path) {
+    return rocks::as_shortage(impl_->install(path, index));
   });
-  return std::make_unique<DatabaseSink>(std::move(sink));
 }
 
 CommandVersions RocksDbStateMachine::command_versions() const {

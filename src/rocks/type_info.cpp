@@ -21,6 +21,13 @@ class CompareInterface {
 };
 class Comparator : public Customizable, public CompareInterface {};
 class EventListener : public Customizable {};
+class CompactionFilter : public Customizable {};
+class CompactionFilterFactory : public Customizable {};
+class SliceTransform : public Customizable {};
+class WriteBatch {
+ public:
+  class Handler {};
+};
 class Env : public Customizable {};
 class EnvWrapper : public Env {};
 #pragma GCC visibility pop
@@ -32,6 +39,10 @@ namespace raftkit::rocks {
                                                 &typeid(rocksdb::Logger),
                                                 &typeid(rocksdb::Comparator),
                                                 &typeid(rocksdb::EventListener),
+                                                &typeid(rocksdb::CompactionFilter),
+                                                &typeid(rocksdb::CompactionFilterFactory),
+                                                &typeid(rocksdb::SliceTransform),
+                                                &typeid(rocksdb::WriteBatch::Handler),
                                                 &typeid(rocksdb::EnvWrapper)};
 
 }  // namespace raftkit::rocks

@@ -1,7 +1,9 @@
 #include "rocks/view.hpp"
 
+#include <optional>
 #include <rocksdb/snapshot.h>
 #include <rocksdb/utilities/stackable_db.h>
+#include <stdexcept>
 #include <vector>
 
 namespace raftkit::rocks {
@@ -9,7 +11,7 @@ namespace raftkit::rocks {
 namespace {
 
 /// RocksDB's other forms of these reads lead to the ones here.
-class AtSnapshot final : public rocksdb::StackableDB {
+class View final : public rocksdb::StackableDB {
  public:
   using Handle = rocksdb::ColumnFamilyHandle;
   using Options = rocksdb::ReadOptions;
@@ -21,10 +23,12 @@ class AtSnapshot final : public rocksdb::StackableDB {
   using StackableDB::MultiGet;
   using StackableDB::NewIterator;
 
-  explicit AtSnapshot(const DatabasePtr& live)
-      : StackableDB(std::shared_ptr<rocksdb::DB>(live, live->db)),
-        view{this, live->families},
-        snapshot_(live->db) {}
+  enum class Shows : std::uint8_t { snapshot, files };
+
+  View(const DatabasePtr& live, Shows what)
+      : StackableDB(std::shared_ptr<rocksdb::DB>(live, live->db)), view{this, live->families} {
+    if (what == Shows::snapshot) snapshot_.emplace(live->db);
+  }
 
   // NOLINTBEGIN(readability-function-size): RocksDB's signatures
   Status Get(const Options& options,
@@ -73,29 +77,40 @@ class AtSnapshot final : public rocksdb::StackableDB {
     return db_->KeyMayExist(pinned(options), family, key, value, is_found);
   }
   rocksdb::Iterator* NewIterator(const Options& options, Handle* family) override {
-    return db_->NewIterator(pinned(options), family);
+    return db_->NewIterator(for_iterators(options), family);
   }
   Status NewIterators(const Options& options,
                       const std::vector<Handle*>& families,
                       std::vector<rocksdb::Iterator*>* iterators) override {
-    return db_->NewIterators(pinned(options), families, iterators);
+    return db_->NewIterators(for_iterators(options), families, iterators);
   }
 
   const RocksDbStateMachine::Database view;
 
  private:
   Options pinned(Options options) {
-    if (options.snapshot == nullptr) options.snapshot = snapshot_.snapshot();
+    if (!snapshot_) options.read_tier = rocksdb::kPersistedTier;
+    if (snapshot_ && options.snapshot == nullptr) options.snapshot = snapshot_->snapshot();
     return options;
   }
+  Options for_iterators(const Options& options) {
+    if (!snapshot_) throw std::logic_error("a compaction filter has no iterators; use Get()");
+    return pinned(options);
+  }
 
-  rocksdb::ManagedSnapshot snapshot_;
+  std::optional<rocksdb::ManagedSnapshot> snapshot_;
 };
 
 }  // namespace
 
 DatabasePtr view_of(const DatabasePtr& live) {
-  const auto wrapper = std::make_shared<AtSnapshot>(live);
+  const auto wrapper = std::make_shared<View>(live, View::Shows::snapshot);
+  return {wrapper, &wrapper->view};
+}
+
+DatabasePtr flushed_view_of(const RocksDbStateMachine::Database& live) {
+  const auto wrapper =
+      std::make_shared<View>(DatabasePtr(DatabasePtr(), &live), View::Shows::files);
   return {wrapper, &wrapper->view};
 }
 

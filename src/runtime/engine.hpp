@@ -164,6 +164,9 @@ class Engine final : private hub::HostPorts,
   [[nodiscard]] LogStorage& log() { return *log_; }
   [[nodiscard]] SharedLog* shared_log() const { return shared_log_; }
   [[nodiscard]] LogSink& log_sink() const { return *log_sink_; }
+  /// Remembers why the log or a state machine has last paused. On the strand.
+  void note_shortage(std::string_view message);
+  [[nodiscard]] bool lacks_descriptors() const { return lacks_descriptors_; }
   [[nodiscard]] MetricsSink& metrics() const { return *metrics_; }
   [[nodiscard]] ApplyPool& apply_pool() { return apply_pool_; }
   [[nodiscard]] QueryThreads& query_threads() { return query_threads_; }
@@ -251,6 +254,7 @@ class Engine final : private hub::HostPorts,
   Inbox<Job> inbox_;
   std::vector<Job> spare_jobs_;  // empty, and kept for its memory
   std::shared_ptr<LogSink> log_sink_;
+  bool lacks_descriptors_ = false;
   std::shared_ptr<MetricsSink> metrics_;
   std::shared_ptr<LogStorage> log_;
   SharedLog* shared_log_;  // null for a single Node

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/full_disk.hpp"
 #include "runtime/engine.hpp"
 
 namespace raftkit::runtime {
@@ -30,6 +31,10 @@ void log_holders(LogSink& sink, const hub::HubStatus& status, const std::string&
 
 }  // namespace
 
+void Engine::note_shortage(std::string_view message) {
+  lacks_descriptors_ = base::lacks_descriptor(message);
+}
+
 void Engine::observe(const hub::HostEvent& event) {
   using Kind = hub::HostEvent::Kind;
   if (tracer_ != nullptr) tracer_->on_event(event);
@@ -38,7 +43,9 @@ void Engine::observe(const hub::HostEvent& event) {
       return log_sink_->log(
           LogLevel::error,
           "log_full",
-          "no disk space for the log: proposals are refused until disk space is freed",
+          lacks_descriptors_
+              ? "no file descriptor for the log: proposals are refused until one is free"
+              : "no disk space for the log: proposals are refused until disk space is freed",
           {{"error", event.detail}});
     case Kind::compaction_held:
       return log_sink_->log(LogLevel::warn,

@@ -97,7 +97,10 @@ DiskWorker::Reports Engine::disk_reports() {
               },
           .is_full =
               [this](Error error) {
-                tell_hub([this, error = std::move(error)] { hub_.log_is_full(error); });
+                tell_hub([this, error = std::move(error)] {
+                  note_shortage(error.message());
+                  hub_.log_is_full(error);
+                });
               },
           .has_room = [this] { tell_hub([this] { hub_.log_has_room(); }); },
           .took = [slow = SlownessLog(log_sink_, options_.heartbeat_interval),

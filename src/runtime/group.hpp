@@ -72,6 +72,8 @@ struct GroupParts {
                                                          std::unique_ptr<SnapshotStore> snapshots,
                                                          StateMachine& state_machine);
 
+class PendingCapture;
+
 /// A Node is the application's handle to it. Owner: the engine's strand, unless a method says
 /// otherwise; worker threads only post to it.
 class Group final : private hub::ReplicaPorts,
@@ -206,6 +208,8 @@ class Group final : private hub::ReplicaPorts,
   void on_restored(SnapshotMeta snapshot, Result<void> outcome) override;
   void on_saved(SnapshotMeta snapshot, Result<void> outcome) override;
   void on_room(Result<void> room) override;
+  /// The apply worker may be waiting inside apply(), for as long as the shortage lasts.
+  void fail_captures();
   void on_captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source) override {
     transfers_.send(std::move(request), std::move(source));
   }
@@ -245,7 +249,7 @@ class Group final : private hub::ReplicaPorts,
   StateChecks checks_{*this};
   GroupTimer timer_{*this};
   GroupWatches watches_{*this};
-  std::size_t pending_captures_ = 0;  // calls of async_capture() that the apply worker has not run
+  std::vector<std::weak_ptr<PendingCapture>> pending_captures_;  // that wait for the apply worker
   std::uint32_t ticks_until_resume_ = 0;  // of a state machine that lacks disk space
   std::uint32_t paused_timeouts_ = 0;
   std::uint64_t room_for_voters_bytes_ = 0;  // for the log that absent voters need

@@ -16,8 +16,10 @@ constexpr std::size_t kMostPendingCaptures = 16;
 
 using CaptureCompletion = detail::Completion<error_code, std::unique_ptr<SnapshotSource>>;
 
+}  // namespace
+
 /// Answers a caller of async_capture() exactly once, with `stopped` if the Node is destroyed before
-/// the job has run. Owner: one thread at a time.
+/// the job has run. Thread-safe.
 class PendingCapture {
  public:
   explicit PendingCapture(CaptureCompletion done) : done_(std::move(done)) {}
@@ -28,13 +30,17 @@ class PendingCapture {
   ~PendingCapture() { done_(Errc::stopped, nullptr); }
 
   void answer(Result<std::unique_ptr<SnapshotSource>> source) {
+    if (is_answered_.exchange(true)) return;
     if (!source) return done_(source.error().code(), nullptr);
     done_({}, *std::move(source));
   }
 
  private:
   CaptureCompletion done_;
+  std::atomic<bool> is_answered_ = false;
 };
+
+namespace {
 
 Errc for_callers(const Error& state) {
   if (state == Errc::out_of_space) return Errc::out_of_space;
@@ -169,14 +175,19 @@ void Group::capture(CaptureCompletion done) {
   ask([this, pending = std::make_shared<PendingCapture>(std::move(done))](driver::Driver& own) {
     const auto meta = own.state_to_capture();
     if (!meta) return pending->answer(meta.error());
-    if (pending_captures_ >= kMostPendingCaptures) return pending->answer(Errc::overloaded);
-    ++pending_captures_;
+    std::erase_if(pending_captures_, [](const auto& each) { return each.expired(); });
+    if (pending_captures_.size() >= kMostPendingCaptures) return pending->answer(Errc::overloaded);
+    pending_captures_.push_back(pending);
     apply_.look([this, pending, at = *meta](const Result<void>& state) {
-      auto source = state ? capture_now(at) : Error(for_callers(state.error()));
-      in_strand([this] { --pending_captures_; });
-      pending->answer(std::move(source));
+      pending->answer(state ? capture_now(at) : Error(for_callers(state.error())));
     });
   });
+}
+
+void Group::fail_captures() {
+  for (const auto& each : pending_captures_) {
+    if (const auto pending = each.lock()) pending->answer(Errc::out_of_space);
+  }
 }
 
 void Group::capture_current(CaptureCompletion done) {

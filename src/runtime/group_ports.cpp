@@ -63,13 +63,20 @@ void Group::on_applied(driver::ApplyBatch batch, Result<void> outcome) {
 
 void Group::on_room(Result<void> room) {
   in_strand([this, room = std::move(room)] {
+    if (!room) {
+      engine_->note_shortage(room.error().message());
+      fail_captures();
+    }
     if (room) {
       log_.log(LogLevel::info, "state_has_room", "the state machine has disk space again");
     } else if (!driver().is_state_full()) {
-      log_.log(LogLevel::error,
-               "state_full",
-               "no disk space for the state machine: the replica pauses until disk space is freed",
-               {{"error", room.error().message()}});
+      log_.log(
+          LogLevel::error,
+          "state_full",
+          engine_->lacks_descriptors()
+              ? "no file descriptor for the state machine: the replica pauses until one is free"
+              : "no disk space for the state machine: the replica pauses until disk space is freed",
+          {{"error", room.error().message()}});
     }
     driver().set_state_full(!room);
     // Each attempt to restore a snapshot may fill the disk for the other groups.

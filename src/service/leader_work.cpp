@@ -18,11 +18,19 @@ void LeaderWork::on_status(const NodeStatus& status) {
   slot.is_due = leads;
   lock.unlock();
   ended.request_stop();
+}
 
-  lock.lock();
-  if (!slot.is_due || slot.thread.joinable()) return;
-  slot.thread = std::thread([this, group = status.group] { run(group); });
+bool LeaderWork::maybe_start(GroupId group) {
+  const std::lock_guard lock(mutex_);
+  Slot& slot = slots_.at(group);
+  if (!slot.is_due || slot.thread.joinable()) return true;
+  try {
+    slot.thread = std::thread([this, group] { run(group); });
+  } catch (const std::system_error&) {
+    return false;
+  }
   base::set_thread_name(slot.thread, "raft-leader");
+  return true;
 }
 
 void LeaderWork::run(GroupId group) {

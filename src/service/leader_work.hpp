@@ -21,8 +21,9 @@ class LeaderWork {
 
   explicit LeaderWork(Work work) : work_(std::move(work)) {}
 
-  /// Throws if the system has no thread left.
   void on_status(const NodeStatus& status);
+  /// Starts the group's work if that is due. Returns false if the system has no thread left.
+  [[nodiscard]] bool maybe_start(GroupId group);
   /// Asks all work to stop, and starts no more.
   void request_stop();
   /// It must follow request_stop(), and precede the destructor.

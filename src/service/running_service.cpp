@@ -133,13 +133,15 @@ void RunningService::watch_host() {
 
 void RunningService::follow_leadership(const NodeStatus& status) {
   if (status.group == kHostListGroup && cluster() != nullptr) return;
-  try {
-    leader_work_.on_status(status);
-  } catch (const std::system_error& failure) {
-    const Error error(Errc::overloaded,
-                      std::string("cannot start a thread for while_leading: ") + failure.what());
-    call_back([this, error] { report_failure(error); });
-  }
+  leader_work_.on_status(status);
+  start_leader_work(status.group);
+}
+
+void RunningService::start_leader_work(GroupId group) {
+  constexpr std::chrono::milliseconds pause{100};
+  if (leader_work_.maybe_start(group)) return;
+  const auto timer = std::make_shared<boost::asio::steady_timer>(leaders_->executor(), pause);
+  timer->async_wait([this, timer, group](error_code) { start_leader_work(group); });
 }
 
 /// A leader answers a linearizable read only when it has applied an entry of its own term.

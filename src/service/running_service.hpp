@@ -72,6 +72,8 @@ class RunningService : public std::enable_shared_from_this<RunningService> {
   void report_failure(const Error& error);
   void watch_host();
   void follow_leadership(const NodeStatus& status);
+  /// Tries again while the system has no thread left.
+  void start_leader_work(GroupId group);
   void lead(GroupId group, Term term, const std::stop_token& stop);
 
   ServiceOptions options_;  // Each of its callbacks is used only by the threads that run it.

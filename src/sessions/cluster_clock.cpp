@@ -4,6 +4,8 @@
 
 #include "raftkit/sessions.hpp"
 
+#include "base/time_of_thread.hpp"
+
 namespace raftkit {
 
 ClusterClock::ClusterClock(std::function<std::uint64_t()> local_time)
@@ -31,6 +33,7 @@ void ClusterClock::set(std::uint64_t cluster_time) {
 }
 
 std::uint64_t ClusterClock::now() const {
+  if (const auto earlier = base::time_of_thread()) return *earlier;
   const std::uint64_t local = local_time_();
   const std::lock_guard lock(mutex_);
   return at(local);

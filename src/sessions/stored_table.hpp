@@ -33,6 +33,7 @@ class StoredTable : private SessionTable::Observer {
   [[nodiscard]] Applied apply(const Command& entry, const CarryOut& carry_out);
   /// Passes the cluster time of the sessions on to the clock.
   void tell_clock() const;
+  [[nodiscard]] std::uint64_t cluster_time() const { return table_.cluster_time(); }
 
   /// Returns the request with the answer in place of its command. It is never empty.
   [[nodiscard]] static Bytes note_of(Applied applied);

@@ -77,6 +77,7 @@ raftkit_test(unit/placed_founding COMMAND $<TARGET_FILE:unit_service> [founding]
 if(TARGET raftkit_rocksdb)
   unit_program(rocksdb FOLDERS rocksdb LIBRARIES raftkit::raftkit raftkit::rocksdb raftkit_testing_disk)
   raftkit_uses_asio(unit_rocksdb)
+  raftkit_test(property/rocksdb_many_options TIMEOUT 1800 COMMAND $<TARGET_FILE:unit_rocksdb> [many_options])
 endif()
 
 # These run in virtual time.

@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/full_disk.hpp"
 #include "base/no_throw.hpp"
 
 namespace raftkit::driver {
@@ -62,11 +61,10 @@ Result<void> SnapshotSteps::restore(const SnapshotMeta& snapshot) const {
   return no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
     auto source = not_null(Errc::io_error, "SnapshotStore::open", snapshots_.open(snapshot.last));
     if (!source) return std::move(source).error();
-    Side own{true, state_machine_.survives_full_disk()};
+    const Side own{true, state_machine_.survives_full_disk()};
     auto sink = not_null(
         Errc::state_machine_failed, "StateMachine::restore", state_machine_.restore(snapshot));
     if (!sink) return state_machine_failure(sink.error(), own.survives_full_disk);
-    if (dynamic_cast<base::RepeatableSink*>(sink->get()) != nullptr) own.survives_full_disk = true;
     const auto taken = copy_step(own, [&] { return (*sink)->take_over(**source); });
     if (!taken) return taken.error();
     if (*taken) return copy_step(own, [&] { return (*sink)->commit(); });
@@ -95,8 +93,10 @@ Result<void> SnapshotSteps::write(SnapshotSource& held,
 
 void SnapshotSteps::sync(const SnapshotMeta& snapshot,
                          const std::function<void(Result<void>)>& done) const {
-  const auto then = [done, wanted = snapshot.last.index](const Result<Index>& durable,
-                                                         bool survives_full_disk) {
+  const auto then = [done,
+                     wanted = snapshot.last.index,
+                     survives_full_disk =
+                         state_machine_.survives_full_disk()](const Result<Index>& durable) {
     // Less than asked for is no failure, but no snapshot either.
     Result<void> outcome;
     if (durable ? *durable < wanted : durable.error() == Errc::not_supported) {
@@ -107,7 +107,7 @@ void SnapshotSteps::sync(const SnapshotMeta& snapshot,
     done(std::move(outcome));
   };
   const auto thrown = no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
-    state_machine_.async_sync(base::SyncCallback{then, state_machine_.survives_full_disk()});
+    state_machine_.async_sync(then);
     return {};
   });
   if (!thrown) done(thrown);

@@ -32,6 +32,8 @@ Errc errc_of(int number) {
       return Errc::already_exists;
     case ENOSPC:
     case EDQUOT:
+    case EMFILE:
+    case ENFILE:
       return Errc::out_of_space;
     default:
       return Errc::io_error;

@@ -1,5 +1,6 @@
 #include "storage/leveldb/leveldb_log_reader.hpp"
 
+#include "base/full_disk.hpp"
 #include "storage/log_shape.hpp"
 
 namespace raftkit::storage {
@@ -102,8 +103,9 @@ Result<bool> LevelDbLogReader::has_any_record(GroupId group) const {
 }
 
 Error LevelDbLogReader::failed(const leveldb::Status& status) const {
-  return {status.IsCorruption() ? Errc::corrupt_data : Errc::io_error,
-          "log in " + directory_ + ": " + status.ToString()};
+  const std::string message = "log in " + directory_ + ": " + status.ToString();
+  if (base::lacks_descriptor(message)) return {Errc::unavailable, message};
+  return {status.IsCorruption() ? Errc::corrupt_data : Errc::io_error, message};
 }
 
 Error LevelDbLogReader::damaged(GroupId group, const std::string& what) const {

@@ -8,6 +8,7 @@
 
 #include "raftkit/storage.hpp"
 
+#include "base/full_disk.hpp"
 #include "storage/failure_latch.hpp"
 #include "storage/leveldb/leveldb_env.hpp"
 #include "storage/leveldb/leveldb_log.hpp"
@@ -65,6 +66,7 @@ class LevelDbLogStorage final : public LogStorage {
 
   Result<std::optional<LoadedLog>> load(GroupId group) override {
     if (const auto failure = latch_.first()) return *failure;
+    if (db_ == nullptr) return closed(Errc::out_of_space);
     const LevelDbLogReader reader(*db_, options_.directory);
     auto log = reader.load(group);
     if (!log || !*log) return log;
@@ -81,6 +83,7 @@ class LevelDbLogStorage final : public LogStorage {
       auto room = check_room_to_apply(disk_, options_, bytes);
       if (!room) return room;
     }
+    if (auto resumed = resume_after_shortage(); !resumed) return resumed;
     Groups changed;
     bool needs_sync = false;
     updates_.Clear();
@@ -100,6 +103,7 @@ class LevelDbLogStorage final : public LogStorage {
   Result<std::vector<Entry>> read(const LogRange& range) override {
     const std::shared_lock lock(mutex_);
     if (const auto failure = latch_.first()) return *failure;
+    if (db_ == nullptr) return closed(Errc::unavailable);
     // Bounds and entries are of one moment: a truncation in between must not look like damage.
     const LevelDbLogReader reader(*db_, options_.directory);
     const auto state = reader.state(range.group);
@@ -121,6 +125,7 @@ class LevelDbLogStorage final : public LogStorage {
 
   Result<void> compact(GroupId group, const SnapshotMeta& snapshot, Index keep_from) override {
     if (const auto failure = latch_.first()) return *failure;
+    if (auto resumed = resume_after_shortage(); !resumed) return resumed;
     Groups changed;
     updates_.Clear();
     const auto compacted = group_to_change(changed, group);
@@ -161,12 +166,17 @@ class LevelDbLogStorage final : public LogStorage {
     updates_.Put(key, value_);
   }
 
-  /// After a merge has filled the disk, LevelDB refuses all writes until it is opened again. It
-  /// then repeats that merge, so there must be room for it.
-  Result<void> resume_after_full_disk() {
+  [[nodiscard]] Error closed(Errc code) const {
+    return {code, "the log in " + options_.directory + " waits for file descriptors"};
+  }
+
+  /// After a merge has filled the disk or has lacked a descriptor, LevelDB refuses all writes until
+  /// it is opened again. It then repeats that merge, so there must be room for it.
+  Result<void> resume_after_shortage() {
     constexpr std::uint64_t largest_merge = 25 * std::uint64_t{kTableBytes};
     const auto failure = env_->failure();
-    if (!failure || *failure != Errc::out_of_space) return {};
+    if (db_ != nullptr && doubtful_.empty() && (!failure || *failure != Errc::out_of_space))
+      return {};
     std::uint64_t stored = 0;
     if (const auto names = disk_.list(options_.directory)) {
       for (const std::string& name : *names) {
@@ -176,14 +186,21 @@ class LevelDbLogStorage final : public LogStorage {
     const std::uint64_t needed = options_.reserve_bytes + std::min(stored, largest_merge);
     if (auto room = check_room(disk_, options_.directory, 0, needed); !room) return room;
     const std::lock_guard lock(mutex_);
-    const auto opened = open();
-    if (!opened) return latch_.fail(Error(Errc::storage_failed, opened.error().message()));
-    return {};
+    Result<void> opened = open();
+    while (opened && !doubtful_.empty()) {
+      const auto loaded = load(doubtful_.back());
+      loaded ? doubtful_.pop_back() : void(opened = loaded.error());
+    }
+    return opened ? opened : fail(opened.error().message());
+  }
+
+  Error fail(const std::string& message) {
+    if (base::lacks_descriptor(message)) return {Errc::out_of_space, message};
+    return latch_.fail(Error(Errc::storage_failed, message));
   }
 
   Result<void> commit(Groups& changed, bool needs_sync) {
     if (changed.empty()) return {};
-    if (auto resumed = resume_after_full_disk(); !resumed) return resumed;
     for (auto& [id, group] : changed) {
       group.collect(kMaxDeletions,
                     [&, id = id](Index index) { updates_.Delete(entry_key(id, index)); });
@@ -192,9 +209,11 @@ class LevelDbLogStorage final : public LogStorage {
     leveldb::WriteOptions options;
     options.sync = needs_sync && options_.sync;
     const auto status = db_->Write(options, &updates_);
-    if (!status.ok())
-      return latch_.fail(
-          Error(Errc::storage_failed, "log in " + options_.directory + ": " + status.ToString()));
+    if (!status.ok()) {
+      for (const auto& [id, group] : changed)
+        doubtful_.push_back(id);
+      return fail("log in " + options_.directory + ": " + status.ToString());
+    }
     for (auto& [id, group] : changed)
       groups_[id] = std::move(group);
     return {};
@@ -204,7 +223,8 @@ class LevelDbLogStorage final : public LogStorage {
   const LevelDbLogOptions options_;
   const Background background_;
   FailureLatch latch_;
-  std::shared_mutex mutex_;  // guards db_ against read() while the writer replaces it
+  std::vector<GroupId> doubtful_;  // A write to them has failed, but may be in the files.
+  std::shared_mutex mutex_;        // guards db_ against read() while the writer replaces it
   std::unique_ptr<LevelDbEnv> env_;
   std::unique_ptr<leveldb::DB> db_;  // before env_ goes
 

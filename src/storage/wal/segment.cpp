@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/full_disk.hpp"
 #include "storage/encoding.hpp"
 #include "wire/crc32c.hpp"
 
@@ -154,6 +155,13 @@ std::string unfinished_path_of(const std::string& directory, const SegmentId& se
   return path_of(directory, segment) + std::string(kUnfinished);
 }
 
+/// What had a name before is gone. So the log can go on only if the sync has not even begun.
+static Result<void> sync_names(Disk& disk, const std::string& directory) {
+  auto synced = disk.sync_directory(directory);
+  if (synced || base::lacks_descriptor(synced.error().message())) return synced;
+  return Error(Errc::io_error, synced.error().message());
+}
+
 Result<std::unique_ptr<WritableFile>> finish_segment(Disk& disk,
                                                      const std::string& directory,
                                                      std::unique_ptr<WritableFile> file,
@@ -170,10 +178,7 @@ Result<std::unique_ptr<WritableFile>> finish_segment(Disk& disk,
     static_cast<void>(disk.remove_file(unfinished));
     return std::move(done).error();
   }
-  if (auto synced = disk.sync_directory(directory); !synced) {
-    // What had this name before is gone, so whatever the reason: nobody can go on as before.
-    return Error(Errc::io_error, synced.error().message());
-  }
+  if (auto synced = sync_names(disk, directory); !synced) return std::move(synced).error();
   return file;
 }
 
@@ -200,8 +205,7 @@ Result<std::unique_ptr<WritableFile>> reuse_segment(Disk& disk,
   const std::string unfinished = unfinished_path_of(directory, segment);
   if (auto renamed = disk.rename(spare, unfinished); !renamed) return std::move(renamed).error();
   // A power loss may bring back its first name, under which it must be what it was.
-  if (auto synced = disk.sync_directory(directory); !synced)
-    return Error(Errc::io_error, synced.error().message());
+  if (auto synced = sync_names(disk, directory); !synced) return std::move(synced).error();
   auto file = disk.open_writable(unfinished, Disk::Open::append);
   if (!file) return file;
   return finish_segment(disk, directory, *std::move(file), segment, bytes);

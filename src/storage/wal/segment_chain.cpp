@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/full_disk.hpp"
 #include "storage/room.hpp"
 #include "storage/wal/repair.hpp"
 
@@ -147,8 +148,10 @@ Result<void> SegmentChain::roll_over(std::uint64_t bytes, const AppendOptions& o
   auto file = supply_.take(next, Writer::size_for(wanted), options.need != Need::entries);
   if (!file && file.error() == Errc::out_of_space) return std::move(file).error();
   if (!file) return fail(file.error());
-  if (auto begun = begin_segment(next, *std::move(file)); !begun) return fail(begun.error());
-  return {};
+  auto begun = begin_segment(next, *std::move(file));
+  // Only its first step needs a descriptor.
+  if (begun || base::lacks_descriptor(begun.error().message())) return begun;
+  return fail(begun.error());
 }
 
 /// Seals the present segment, if there is one, and writes a checkpoint to `file`. Errors: as Disk.

@@ -3,9 +3,19 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/full_disk.hpp"
 #include "storage/room.hpp"
 
 namespace raftkit::storage::wal {
+
+namespace {
+
+bool is_full(const Result<std::unique_ptr<WritableFile>>& made) {
+  return !made && made.error() == Errc::out_of_space &&
+         !base::lacks_descriptor(made.error().message());
+}
+
+}  // namespace
 
 void Supply::retire(std::shared_ptr<const Segment> segment) {
   const std::lock_guard lock(mutex_);
@@ -47,9 +57,9 @@ Result<std::unique_ptr<WritableFile>> Supply::make(const SegmentId& segment, std
     const std::string spare = std::move(spares_.back());
     spares_.pop_back();
     auto made = reuse_segment(disk_, directory_, spare, segment, bytes);
-    if (!made && made.error() == Errc::out_of_space) continue;  // it is gone, and was to grow
+    if (is_full(made)) continue;  // it is gone, and was to grow
     // After another failure nobody knows which names are durable. The next start removes them.
-    if (!made) spares_.clear();
+    if (!made && made.error() != Errc::out_of_space) spares_.clear();
     return made;
   }
   if (auto room = check_reserve(bytes); !room) return std::move(room).error();
@@ -96,8 +106,9 @@ Result<std::unique_ptr<WritableFile>> Supply::take(const SegmentId& segment,
     // If there is a smaller one, this takes its place. Were that to grow, and the write lost that
     // says so, then what lies behind would look as if it had never been.
     auto made = make(segment, std::max(bytes, usual_bytes_.load()));
-    if (!made && made.error() == Errc::out_of_space && bytes < usual_bytes_)
-      made = make_small(segment, bytes, may_use_reserve);
+    if (is_full(made) && bytes < usual_bytes_) made = make_small(segment, bytes, may_use_reserve);
+    // The attempt may have replaced the file of the ready segment before it lacked a descriptor.
+    if (!made && !is_full(made)) keep({}, nullptr);
     if (!made) return made;  // if for want of space, then what there was is there
     keep(segment, *std::move(made));
   }
@@ -113,7 +124,7 @@ Result<void> Supply::change_version(const SegmentId& segment) {
   // Another file is preferred. If the disk lost the write of the new header, the old one would
   // still be valid, and the segment would pass for an empty one.
   auto made = make(segment, bytes);
-  if (!made && made.error() == Errc::out_of_space) {
+  if (is_full(made)) {
     // The header is rewritten under a temporary name, so a torn write cannot damage the log.
     const std::string path = directory_ + "/" + segment_name(segment.sequence);
     made = reuse_segment(disk_, directory_, path, segment, bytes);

@@ -10,7 +10,7 @@ std::vector<std::string> mebibytes(std::size_t count) {
 }
 
 RocksDbOptions in_small_pool() {
-  return {.sessions = false, .pool = RocksDbPool(24 << 20)};  // The memtables get 6 MiB.
+  return {.sessions = false, .pool = RocksDbPool(32 << 20)};  // The memtables get 6 MiB.
 }
 
 TEST_CASE("A flush within a batch stores the index of the last command that it holds") {
@@ -77,17 +77,6 @@ TEST_CASE("Commands go on during a flush, and a sync claims only what the files 
   CHECK(must(state.crash()) == Index{1});
 }
 
-TEST_CASE("A callback of the program gets the outcome of a sync inside that call") {
-  LoneDatabase state;
-  state.apply({"a"});
-  std::thread::id thread;
-
-  state.machine->async_sync([&](const Result<Index>&) { thread = std::this_thread::get_id(); });
-
-  CHECK(thread == std::this_thread::get_id());
-  CHECK(must(state.crash()) == Index{1});
-}
-
 TEST_CASE("A restore and the destructor wait for the answer to a sync") {
   LoneDatabase state;
   const bool restores = GENERATE(false, true);
@@ -133,7 +122,7 @@ TEST_CASE("A snapshot has the captured state, however much is written and synced
 TEST_CASE("A snapshot that a flush of the application has overtaken fails") {
   Barrier barrier;
   LoneDatabase state(in_small_pool());
-  state.machine->async_sync(base::SyncCallback{[&](const auto&...) { barrier.pass(); }});
+  state.machine->async_sync([&](const auto&...) { barrier.pass(); });
   barrier.await_arrival();
   state.apply({"a"});
   const auto snapshot = state.capture();
@@ -161,7 +150,7 @@ TEST_CASE("The pool flushes the largest database, and holds writers at its limit
   RocksDbOptions options = in_small_pool();
   if (GENERATE(false, true)) {
     options.pool.reset();
-    options.database.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(8 << 20);
+    options.database.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(16 << 20);
   }
   LoneDatabase idle(options);
   LoneDatabase busy(options);

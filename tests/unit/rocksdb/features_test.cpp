@@ -104,8 +104,7 @@ TEST_CASE("A digest and a snapshot find a wrong byte") {
   }
 
   CHECK(error_of(state.digest()) == Errc::damaged);
-  std::array<std::byte, 64> buffer{};
-  CHECK(error_of(state.capture()->read(buffer)) == Errc::damaged);
+  CHECK(error_of(LoneDatabase(options).restore(*state.capture())) == Errc::damaged);
 }
 
 TEST_CASE("A merge operator that fails is not taken for damage") {
@@ -138,14 +137,7 @@ TEST_CASE("A database that has left its log in a wal_dir is refused until the lo
   rocksdb::Options options;
   options.create_if_missing = true;
   options.wal_dir = root / "wal";
-  std::unique_ptr<rocksdb::DB> old;
-#if ROCKSDB_MAJOR >= 10
-  IndexedRows::check(rocksdb::DB::Open(options, root / "old", &old));
-#else
-  rocksdb::DB* opened = nullptr;
-  IndexedRows::check(rocksdb::DB::Open(options, root / "old", &opened));
-  old.reset(opened);
-#endif
+  std::unique_ptr<rocksdb::DB> old = open_without_raftkit(options, root / "old");
   IndexedRows::check(old->Put({}, "key", "value"));
   old.reset();
   LoneDatabase state;

@@ -1,4 +1,7 @@
 // A member on RocksDB whose disk fills, with code of the program around RocksDbStateMachine.
+#include <cerrno>
+#include <system_error>
+
 #include "unit/rocksdb/lone_database.hpp"
 
 namespace raftkit::test::rocksdb_full_disk {
@@ -21,24 +24,14 @@ std::size_t begun_in(const Surrounding& rows) {
   return rows.begun;
 }
 
-/// It might give up data of its own when it sees an error.
-struct Watching final : IndexedRows {
-  using IndexedRows::IndexedRows;
-
-  void async_sync(std::function<void(Result<Index>)> done) override {
-    IndexedRows::async_sync([done](const Result<Index>& durable) { done(durable); });
-  }
-};
-
 /// Owner: the test's thread.
-template <class Rows>
 struct Member {
   Member() {
     services.tune = [](NodeOptions& node) { node.request_timeout = 2 * kPatience; };
     services.machine = [this](const StateMachineHome& home) {
       RocksDbOptions options{.sessions = false};
       options.database.env = &files;
-      auto made = std::make_unique<Rows>(home, options);
+      auto made = std::make_unique<Surrounding>(home, options);
       machine = made.get();
       return made;
     };
@@ -57,13 +50,15 @@ struct Member {
   }
 
   TableFiles files;
-  Rows* machine = nullptr;
+  Surrounding* machine = nullptr;
   std::atomic<bool> is_answered = false;
   Services services{1};
 };
 
 TEST_CASE("After a failed flush, a member serves local reads, and goes on when there is room") {
-  Member<Surrounding> member;
+  Member member;
+  const std::string cause = std::generic_category().message(GENERATE(ENOSPC, EMFILE, EIO));
+  member.files.failure = rocksdb::Status::IOError("While open a file for appending", cause);
   member.files.is_full = true;
   CHECK(error_of(member.services[0].snapshot()) == Errc::out_of_space);
   // RocksDB reports the error a moment before it stops taking writes.
@@ -83,13 +78,16 @@ TEST_CASE("After a failed flush, a member serves local reads, and goes on when t
 }
 
 TEST_CASE("A flush that fails during apply() neither interrupts nor repeats the program's code") {
-  Member<Surrounding> member;
+  Member member;
   member.machine->before_command = [&](const Command&, auto&) {
     member.files.is_full = true;
     CHECK_FALSE(member.machine->database()->db->CompactRange({}, nullptr, nullptr).ok());
   };
   member.propose_in_background();
   wait_until([&] { return member.status().log_full; });
+
+  const std::string backup = member.services.places.root / "backup";
+  CHECK(error_of(member.services[0].backup(backup, {.may_be_stale = true})) == Errc::out_of_space);
 
   const bool stops = GENERATE(false, true);
   if (stops) member.services.stop(0);
@@ -102,13 +100,29 @@ TEST_CASE("A flush that fails during apply() neither interrupts nor repeats the 
   }));
 }
 
-TEST_CASE("A class that sees the error of a sync stops the member") {
-  Member<Watching> member;
-  member.files.is_full = true;
+TEST_CASE("A capture that cannot begin its flush fails, also if the room returns at that moment") {
+  LoneDatabase state;
+  state.apply({"a"});
+  Barrier barrier;
+  state.disk.free = 0;
+  // The pool's thread stays in this callback, and so cannot answer the capture before its retry.
+  state.machine->async_sync([&](const auto&) { barrier.pass(); });
+  barrier.await_arrival();
 
-  CHECK_FALSE(member.services[0].snapshot());
+  const auto source = state.capture();
 
-  wait_until([&] { return member.status().failure.has_value(); });
+  auto read = std::async(std::launch::async, [&] { return LoneDatabase().restore(*source); });
+  CHECK(error_of(get(std::move(read))) == Errc::out_of_space);
+  barrier.open();
+}
+
+/// It ends after RocksDB's own static objects.
+std::optional<LoneDatabase>
+    global_database;  // NOLINT(cppcoreguidelines-avoid-non-const-global-variables)
+
+TEST_CASE("A global database does not abort the process at its end") {
+  const RocksDbOptions options{.sessions = false, .pool = RocksDbPool(16 << 20)};
+  CHECK(global_database.emplace(options).apply({"a"}) == "a");
 }
 
 }  // namespace raftkit::test::rocksdb_full_disk

@@ -93,16 +93,10 @@ void catch_up(LoneDatabase& state, const RandomLog& log) {
   REQUIRE(state.machine->rows() == log.carried_out);
 }
 
-RocksDbOptions with_row_cache() {
-  RocksDbOptions options;
-  options.database.row_cache = rocksdb::NewLRUCache(1 << 20);
-  return options;
-}
-
 TEST_CASE("Through flushes and power cuts, a journal gives the answers and rows of plain records") {
   RandomLog log(GENERATE(range(1U, 7U)));
   LoneDatabase state(RocksDbOptions{});
-  LoneDatabase without_journal(with_row_cache());
+  LoneDatabase without_journal(RocksDbOptions{});
   for (int step = 0; step < 600; ++step) {
     log.grow();
     catch_up(state, log);
@@ -113,10 +107,10 @@ TEST_CASE("Through flushes and power cuts, a journal gives the answers and rows 
     if (event == 2) must(state.restore(*state.capture()));
     if (event == 3 || event == 4) must(state.crash());
     catch_up(state, log);
+    if (event < 8) must(without_journal.sync());
     if (event < 8) REQUIRE(must(state.digest(64)) == must(without_journal.digest()));
   }
 
-  CHECK(own_rows(without_journal) == log.rows);
   state.capture();
   CHECK(own_rows(state) == log.rows);
 }
@@ -201,21 +195,6 @@ TEST_CASE("After a failed flush, the journal and a fold within it are written ag
   CHECK(index_in(state.apply({numbered(3)})).value == before.value + 1);
 }
 
-TEST_CASE("A database with a journal opens with a row cache, and folds") {
-  LoneDatabase state(RocksDbOptions{});
-  state.apply({encoded(OpenSession{}), numbered(1)});
-  state.compact();
-  state.options.database.row_cache = with_row_cache().database.row_cache;
-  must(state.crash());
-
-  state.apply({numbered(2)});
-  LoneDatabase other(RocksDbOptions{});
-  must(other.restore(*state.capture()));
-
-  CHECK_FALSE(has_journal(state));
-  CHECK(must(other.digest()) == must(state.digest()));
-}
-
 TEST_CASE("The files of a crashed member can be the seed of another cluster") {
   LoneDatabase crashed(RocksDbOptions{});
   crashed.apply({encoded(OpenSession{}), numbered(1), numbered(2)});
@@ -227,7 +206,8 @@ TEST_CASE("The files of a crashed member can be the seed of another cluster") {
   must(state.restore(
       *storage::make_file_snapshot_source(state.disk, {{Term{1}, Index{1}}, nullptr}, directory)));
 
-  CHECK(own_rows(state) == Rows{{"applied", "1"}});
+  CHECK((own_rows(state).size() == 2 && own_rows(state).at("applied") == "1"));
+  CHECK(state.machine->clock_of_sessions()->now() >= 5);
   CHECK(state.machine->rows() == 2);
 }
 

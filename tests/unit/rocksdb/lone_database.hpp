@@ -55,6 +55,10 @@ struct TableFiles final : rocksdb::EnvWrapper {
     if (has_no_byte) return failure;
     return target()->NewWritableFile(path, file, options);
   }
+  /// RocksDB waits for a second after each failed job.
+  void SleepForMicroseconds(int microseconds) override {
+    target()->SleepForMicroseconds(std::min(microseconds, 10'000));
+  }
 
   std::shared_mutex gate;  // guards the creation of table files
   std::atomic<int> begun = 0;
@@ -97,8 +101,7 @@ struct LoneDatabase {
   }
   std::future<Result<Index>> begin_sync() {
     const auto promise = std::make_shared<std::promise<Result<Index>>>();
-    machine->async_sync(base::SyncCallback{
-        [promise](const Result<Index>& durable, bool) { promise->set_value(durable); }});
+    machine->async_sync([promise](const Result<Index>& durable) { promise->set_value(durable); });
     return promise->get_future();
   }
   Result<Index> sync() { return get(begin_sync()); }
@@ -132,6 +135,19 @@ struct LoneDatabase {
   RocksDbOptions options;
   std::optional<IndexedRows> machine;
 };
+
+inline std::unique_ptr<rocksdb::DB> open_without_raftkit(const rocksdb::Options& options,
+                                                         const std::string& directory) {
+  std::unique_ptr<rocksdb::DB> database;
+#if ROCKSDB_MAJOR >= 10
+  IndexedRows::check(rocksdb::DB::Open(options, directory, &database));
+#else
+  rocksdb::DB* opened = nullptr;
+  IndexedRows::check(rocksdb::DB::Open(options, directory, &opened));
+  database.reset(opened);
+#endif
+  return database;
+}
 
 template <class T>
 bool stays_open(const std::future<T>& future) {

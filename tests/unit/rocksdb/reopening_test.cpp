@@ -65,7 +65,7 @@ TEST_CASE("A reopening repeats no write that is in the files already") {
     IndexedRows::check(batch.Merge("all", command.payload.view()));
   };
   // While this callback blocks, raftkit does not learn that the first flush has succeeded.
-  state.machine->async_sync(base::SyncCallback{[&](const auto&...) { barrier.pass(); }});
+  state.machine->async_sync([&](const auto&) { barrier.pass(); });
   barrier.await_arrival();
   state.apply({"a"});
   state.compact();
@@ -139,7 +139,7 @@ TEST_CASE("A database whose callback blocks holds up no other one of its pool") 
   const RocksDbOptions options{.sessions = false, .pool = RocksDbPool(16 << 20)};
   LoneDatabase blocked(options);
   LoneDatabase other(options);
-  blocked.machine->async_sync(base::SyncCallback{[&](const auto&...) { barrier.pass(); }});
+  blocked.machine->async_sync([&](const auto&) { barrier.pass(); });
   barrier.await_arrival();
   other.apply({"a"});
 
@@ -166,6 +166,8 @@ TEST_CASE("The words of a path do not decide what an error means") {
 
   CHECK(code_of(system_error("While pread offset 0 len 9", "/a/1.sst", EIO)) == Errc::damaged);
   CHECK(code_of(system_error("While appending to file", "/threads/1.sst", EIO)) == Errc::io_error);
+  CHECK(code_of(rocksdb::Status::InvalidArgument(
+            system_error("While open", "/OPTIONS", EMFILE).ToString())) == Errc::out_of_space);
   CHECK(code_of(system_error("While fsync", "/" + full, EROFS)) == Errc::io_error);
   CHECK(code_of(system_error("While fsync", "/Merge operator failed", EDQUOT)) ==
         Errc::out_of_space);
