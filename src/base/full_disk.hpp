@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cerrno>
+#include <cstdint>
 #include <string_view>
 #include <system_error>
 
@@ -32,6 +33,16 @@ class StateCaller : public Interface {
 [[nodiscard]] inline bool lacks_descriptor(std::string_view message) {
   return message.find(": " + std::generic_category().message(EMFILE)) != std::string_view::npos ||
          message.find(": " + std::generic_category().message(ENFILE)) != std::string_view::npos;
+}
+
+/// It begins the message of an out_of_space that stands for another failure, such as a flush's EIO.
+inline constexpr const char* kCannotWrite = "the database cannot write for the moment: ";
+
+enum class Lacking : std::uint8_t { disk_space, descriptors, something_else };
+
+[[nodiscard]] inline Lacking what_is_lacking(std::string_view message) {
+  if (lacks_descriptor(message)) return Lacking::descriptors;
+  return message.starts_with(kCannotWrite) ? Lacking::something_else : Lacking::disk_space;
 }
 
 }  // namespace raftkit::base

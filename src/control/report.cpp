@@ -41,12 +41,20 @@ ReplicaReport replica_report(const NodeStatus& status) {
   return report;
 }
 
+void name_shortage(ReplicaReport& own, runtime::Group& group) {
+  const base::Lacking lacking =
+      group.replica().driver().is_state_full() ? group.state_lacks() : group.engine().log_lacks();
+  if (lacking == base::Lacking::descriptors) own.code = Code::no_descriptors;
+  if (lacking != base::Lacking::something_else) return;
+  own.code = Code::other;
+  own.problem = "the replica pauses, because its database cannot write";
+}
+
 void add_replica(HostReport& report, runtime::Group& group, const placement::Placement* cluster) {
   const NodeStatus& status = group.status().latest();
   ReplicaReport& own = report.replicas[group.id()] = replica_report(status);
   const hub::HostedReplica* hosted = group.replica().hosted();
-  if (own.code == Code::disk_full && group.engine().lacks_descriptors())
-    own.code = Code::no_descriptors;
+  if (own.code == Code::disk_full) name_shortage(own, group);
   if (own.code == Code::none && !group.replica().driver().takes_requests()) {
     own.code = Code::replica_stopped;
     own.is_ready = false;

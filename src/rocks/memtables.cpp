@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <limits>
-#include <rocksdb/write_buffer_manager.h>
 #include <utility>
 
 #include "base/no_throw.hpp"
@@ -13,27 +12,11 @@ namespace {
 
 constexpr std::size_t kMebibyte = std::size_t{1} << 20;
 
-std::size_t smallest_write_buffer(const Settings& settings) {
-  std::size_t bytes = settings.database.db_write_buffer_size;
-  if (bytes == 0) bytes = std::numeric_limits<std::size_t>::max();
-  for (const auto& [name, family] : settings.families)
-    bytes = std::min(bytes, family.write_buffer_size);
-  return bytes;
-}
-
-/// raftkit's own rows count against the program's write buffers.
-std::size_t sum_of_write_buffers(const Settings& settings) {
-  std::size_t bytes = 0;
-  for (const auto& [name, family] : settings.families)
-    bytes += name == kOwnFamily ? 0 : family.write_buffer_size;
-  return bytes;
-}
-
-/// Returns what memtables may take beyond their data. RocksDB's own arenas are at most a mebibyte.
+/// Returns what memtables may take beyond their data.
 std::size_t arena_bytes_of(const Settings& settings) {
   std::size_t bytes = 0;
   for (const auto& [name, family] : settings.families)
-    bytes += family.arena_block_size == 0 ? kMebibyte : family.arena_block_size;
+    bytes += family.arena_block_size;
   return bytes;
 }
 
@@ -46,9 +29,8 @@ Memtables::Memtables(std::shared_ptr<Pool> pool,
     : pool_(std::move(pool)),
       database_(std::move(database)),
       disk_(disk),
-      most_held_bytes_(
-          std::min(smallest_write_buffer(database_->settings()), pool_->memtable_limit_) / 4),
-      most_open_bytes_(sum_of_write_buffers(database_->settings()) / 4 * 3),
+      most_held_bytes_(std::min(database_->settings().flush_bytes, pool_->memtable_limit_) / 4),
+      manager_(database_->settings().manager),
       arena_bytes_(arena_bytes_of(database_->settings())),
       applied_(applied),
       sealed_up_to_(applied),
@@ -64,6 +46,11 @@ Memtables::Memtables(std::shared_ptr<Pool> pool,
 
 Memtables::~Memtables() {
   settle();
+  // RocksDB's flush at the close must not overlap one of raftkit's.
+  if (!database_->settings().database.avoid_flush_during_shutdown) {
+    Lock lock(pool_->mutex_);
+    pool_->has_changed_.wait(lock, [this] { return !is_flushing(); });
+  }
   database_->set_observer(nullptr);
   // A flush that fails holds one of RocksDB's shared threads for a second.
   if (needs_reopening() || !check_room_to_flush()) database_->abandon();
@@ -71,7 +58,7 @@ Memtables::~Memtables() {
   pool_->has_changed_.wait(lock, [this] { return !is_busy_ && !is_in_review_; });
   note_sealed();
   for (const Sealed& each : sealed_)
-    pool_->all_bytes_ -= each.bytes;
+    release(each);
   std::erase(pool_->members_, this);
   std::erase(pool_->due_, this);
   pool_->has_changed_.notify_all();
@@ -95,19 +82,21 @@ std::size_t Memtables::limit() const {
   return std::min<std::uint64_t>(pool_->memtable_limit_, free_bytes_ / 4 + kMebibyte);
 }
 
-/// The manager counts whole arenas, and so far more than the pool if many memtables are small. At
-/// its limit it may stall all writers, although nothing is being flushed. If the program's other
-/// databases fill it, a flush after each command would not help.
+/// The manager counts the copies and whole arenas, and so far more than the pool if many memtables
+/// are small. If the program's other databases fill it, a flush after each command would not help.
 bool Memtables::crowds_manager() const {
-  const auto& manager = database_->settings().database.write_buffer_manager;
-  if (manager == nullptr || !manager->enabled() ||
-      manager->mutable_memtable_memory_usage() + pool_->open_bytes_ <=
-          manager->buffer_size() / 4 * 3)
+  if (manager_ == nullptr ||
+      manager_->mutable_memtable_memory_usage() <= manager_->buffer_size() / 4 * 3)
     return false;
-  std::size_t own_bytes = pool_->open_bytes_;
+  std::size_t own_bytes = 0;
   for (const Memtables* member : pool_->members_)
-    own_bytes += member->open_bytes_ == 0 ? 0 : member->arena_bytes_;
-  return own_bytes >= manager->buffer_size() / 8;
+    own_bytes += member->charge_for(member->open_bytes_);
+  return own_bytes >= manager_->buffer_size() / 8;
+}
+
+void Memtables::release(const Sealed& sealed) {
+  pool_->all_bytes_ -= sealed.bytes;
+  if (manager_ != nullptr) manager_->FreeMem(charge_for(sealed.bytes));
 }
 
 /// Only a write shows whether RocksDB's error is one that stops all writes.
@@ -145,11 +134,13 @@ Result<void> Memtables::write(rocksdb::WriteBatch& batch,
   cluster_time_ = cluster_time;
   open_writes_.add(applied, batch.Data());
   is_stalled_ = false;
+  if (manager_ != nullptr)
+    manager_->ReserveMem(charge_for(open_bytes_ + bytes) - charge_for(open_bytes_));
   open_bytes_ += bytes;
   pool_->open_bytes_ += bytes;
   pool_->all_bytes_ += bytes;
   seal_for_waiters(lock);
-  if (flushable_bytes() > most_open_bytes_) seal(lock);
+  if (flushable_bytes() > database_->settings().flush_bytes) seal(lock);
   while (pool_->open_bytes_ > limit() / 4 * 3 || crowds_manager()) {
     // A busy database's own writer comes here next, unless RocksDB stalls it.
     Memtables* const largest =
@@ -199,6 +190,7 @@ void Memtables::seal_for_waiters(Lock& lock) {
 void Memtables::note_sealed() {
   if (open_bytes_ == 0) return;
   pool_->open_bytes_ -= open_bytes_;
+  if (manager_ != nullptr) manager_->ScheduleFreeMem(charge_for(open_bytes_));
   sealed_.push_back(
       {applied_, cluster_time_, std::exchange(open_bytes_, 0), std::exchange(open_writes_, {})});
   sealed_up_to_ = applied_;
@@ -309,7 +301,7 @@ void Memtables::forget_durable(Lock& lock, Position durable) {
   durable_ = std::max(durable_, durable);
   std::vector<WriteCopies> unneeded;
   for (; !sealed_.empty() && sealed_.front().last <= durable; sealed_.pop_front()) {
-    pool_->all_bytes_ -= sealed_.front().bytes;
+    release(sealed_.front());
     database_->filters().on_flushed(sealed_.front().last.index, sealed_.front().cluster_time);
     unneeded.push_back(std::move(sealed_.front().writes));
   }

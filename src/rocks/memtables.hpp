@@ -87,7 +87,12 @@ class Memtables final : private OpenDatabase::Observer {
   [[nodiscard]] bool is_flushing() const { return health_ && !sealed_.empty(); }
   [[nodiscard]] bool lacks_room() const { return !health_ && !has_failed_; }
   [[nodiscard]] std::size_t unflushed_bytes() const;
+  /// Returns what memtables of `bytes` and their copies take of the program's manager.
+  [[nodiscard]] std::size_t charge_for(std::size_t bytes) const {
+    return bytes == 0 ? 0 : 2 * bytes + arena_bytes_;
+  }
   [[nodiscard]] bool crowds_manager() const;
+  void release(const Sealed& sealed);
   void fail(const Error& error);
   /// Returns the limit for the memtables of the whole pool.
   [[nodiscard]] std::size_t limit() const;
@@ -105,8 +110,8 @@ class Memtables final : private OpenDatabase::Observer {
   const std::shared_ptr<Pool> pool_;
   const std::shared_ptr<OpenDatabase> database_;
   storage::Disk& disk_;
-  const std::size_t most_held_bytes_;  // With more, RocksDB might flush by itself.
-  const std::size_t most_open_bytes_;  // The rest of the buffers is for writes during the flush.
+  const std::size_t most_held_bytes_;
+  const std::shared_ptr<rocksdb::WriteBufferManager> manager_;  // may be null
   const std::size_t arena_bytes_;
   std::uint64_t free_bytes_ = 0;  // of the disk; only the owner uses this and the next one
   std::size_t bytes_until_look_ = 0;

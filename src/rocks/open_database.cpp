@@ -39,7 +39,8 @@ Result<void> open_rocksdb(const Settings& settings,
   [[maybe_unused]] static const int registered = std::atexit([] { is_process_ending() = true; });
   return result_of(status);
 } catch (const std::system_error& failure) {
-  return Error(Errc::out_of_space, std::string("RocksDB cannot start a thread: ") + failure.what());
+  return as_shortage(
+      Error(Errc::io_error, std::string("RocksDB has no thread: ") + failure.what()));
 }
 
 }  // namespace

@@ -32,7 +32,7 @@ std::shared_ptr<rocksdb::Cache> make_cache(std::size_t bytes) {
 }
 
 /// Returns the memory for the memtables and their copies. At seven eighths of its size, a manager
-/// flushes whichever database is written next, however small its memtables are.
+/// would flush the program's other databases, however small their memtables are.
 std::size_t write_bytes_for(const RocksDbOptions& options, const StateMachineHome& home) {
   const auto& manager = options.database.write_buffer_manager;
   if (manager != nullptr && manager->enabled()) return manager->buffer_size() / 4 * 3;

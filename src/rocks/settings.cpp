@@ -198,9 +198,24 @@ void share_default_cache(rocksdb::ColumnFamilyOptions& family, const StateMachin
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
 }
 
-/// The copies of the writes take the other half of each buffer.
-void let_pool_flush(rocksdb::ColumnFamilyOptions& family) {
-  family.write_buffer_size /= 2;
+/// The copies of the writes take half of a buffer. A quarter is for the writes during the flush.
+std::size_t flush_bytes_for(const RocksDbOptions& options) {
+  std::size_t bytes = options.database.write_buffer_size;
+  for (const Family& family : options.families)
+    bytes = std::max(bytes, family.options.write_buffer_size);
+  if (const std::size_t all = options.database.db_write_buffer_size; all > 0)
+    bytes = std::min(bytes, all);
+  return bytes / 8 * 3;
+}
+
+/// Before RocksDB 8, a flush of its own that overlaps one of raftkit's can fail an assertion. So
+/// RocksDB gets a buffer that raftkit never fills.
+void let_pool_flush(rocksdb::ColumnFamilyOptions& family, std::size_t flush_bytes) {
+  const std::size_t unreached_bytes = std::max(std::size_t{1} << 31, 2 * flush_bytes);
+  family.memtable_prefix_bloom_size_ratio *=
+      static_cast<double>(std::min(family.write_buffer_size, flush_bytes)) /
+      static_cast<double>(unreached_bytes);
+  family.write_buffer_size = unreached_bytes;
   if (family.arena_block_size == 0) family.arena_block_size = std::size_t{64} << 10;
   family.min_write_buffer_number_to_merge = 1;
   family.max_write_buffer_size_to_maintain = 0;
@@ -209,7 +224,6 @@ void let_pool_flush(rocksdb::ColumnFamilyOptions& family) {
 /// Its rows are short-lived, and each lands beside the last one with the same ten bytes in front.
 rocksdb::ColumnFamilyOptions own_family(const rocksdb::Options& given) {
   rocksdb::ColumnFamilyOptions family;
-  family.write_buffer_size = given.write_buffer_size;
   family.max_write_buffer_number = given.max_write_buffer_number;
   family.compression = rocksdb::kNoCompression;
   family.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(10));
@@ -241,7 +255,11 @@ rocksdb::DBOptions database_options(rocksdb::DBOptions options, const StateMachi
   // RocksDB ends the process if it cannot start one of these threads.
   options.max_file_opening_threads = 1;
   options.max_subcompactions = 1;
-  options.db_write_buffer_size /= 2;
+#if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR < 806
+  options.max_open_files = -1;  // An iterator can skip a table that it fails to open.
+#endif
+  options.db_write_buffer_size = 0;
+  options.max_total_wal_size = std::size_t{1} << 20;  // It limits the space for the empty log.
   options.manifest_preallocation_size = std::size_t{64} << 10;
   // The simulator runs the destructor for a crash.
   if (home.simulated_clock != nullptr) options.avoid_flush_during_shutdown = true;
@@ -281,7 +299,7 @@ Result<void> result_of(const rocksdb::Status& status) {
 
 Result<void> as_shortage(const Result<void>& outcome) {
   if (outcome || outcome.error() != Errc::io_error) return outcome;
-  return Error(Errc::out_of_space, outcome.error().message());
+  return Error(Errc::out_of_space, base::kCannotWrite + outcome.error().message());
 }
 
 Result<Settings> Settings::make(const RocksDbOptions& options,
@@ -293,7 +311,10 @@ Result<Settings> Settings::make(const RocksDbOptions& options,
         Errc::invalid_option,
         "RocksDbOptions: leave wal_dir and db_paths empty, because a snapshot is one directory");
   Settings settings{database_options(rocksdb::DBOptions(given), home),
-                    {{rocksdb::kDefaultColumnFamilyName, given}, {kOwnFamily, own_family(given)}}};
+                    {{rocksdb::kDefaultColumnFamilyName, given}, {kOwnFamily, own_family(given)}},
+                    flush_bytes_for(options)};
+  if (given.write_buffer_manager != nullptr && given.write_buffer_manager->enabled())
+    settings.manager.swap(settings.database.write_buffer_manager);
   for (const Family& family : options.families) {
     if (std::ranges::count(settings.families, family.name, &Family::name) > 0)
       return Error(Errc::invalid_option,
@@ -314,7 +335,7 @@ Result<Settings> Settings::make(const RocksDbOptions& options,
     if (name != kOwnFamily) make_memtables_safe(family);
     family.compression_opts.parallel_threads = 1;  // as for max_subcompactions
     family.bottommost_compression_opts.parallel_threads = 1;
-    let_pool_flush(family);
+    let_pool_flush(family, settings.flush_bytes);
     // The pool bounds the memtables, so a write need not wait for the flush of an earlier one.
     if (is_pooled) family.max_write_buffer_number = std::max(family.max_write_buffer_number, 16);
     // The simulator copies the files.
@@ -323,11 +344,9 @@ Result<Settings> Settings::make(const RocksDbOptions& options,
   return settings;
 }
 
-/// The memtables of the database that it replaces may be all that a manager allows.
 Settings Settings::for_staging() const {
   Settings staging = *this;
   staging.postpones_compactions = staging.database.avoid_flush_during_shutdown = true;
-  staging.database.write_buffer_manager = nullptr;
   staging.database.sst_file_manager = nullptr;  // It would count the files under both names.
   return staging;
 }

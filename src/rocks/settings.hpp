@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <rocksdb/cache.h>
+#include <rocksdb/write_buffer_manager.h>
 #include <string>
 #include <vector>
 
@@ -44,6 +45,9 @@ struct Settings {
 
   rocksdb::DBOptions database;
   std::vector<rocksdb::ColumnFamilyDescriptor> families;  ///< the default one first
+  std::size_t flush_bytes = 0;  ///< The database is flushed when its open memtables have more.
+  /// The program's manager, if it has a limit. RocksDB does not get it, because it would flush.
+  std::shared_ptr<rocksdb::WriteBufferManager> manager = {};
   /// They have only the names of unknown families' comparators, so those families must be empty.
   std::vector<std::shared_ptr<const rocksdb::Comparator>> stand_ins = {};
   std::shared_ptr<rocksdb::Env> overlay = {};  ///< only from for_full_disk()

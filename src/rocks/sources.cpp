@@ -59,7 +59,7 @@ class Rows final : public SnapshotSource {
       if (name != kOwnFamily || !add_unfolded_up_to(rows_->key().ToStringView().substr(1)))
         add(name, rows_->key(), rows_->value());
     }
-    if (rows_->Valid()) return {};
+    if (rows_->Valid()) return result_of(rows_->status());
     if (name == kOwnFamily) add_unfolded_up_to(std::nullopt);
     return result_of(std::exchange(rows_, nullptr)->status());
   }

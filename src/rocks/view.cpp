@@ -13,12 +13,15 @@ namespace {
 /// RocksDB's other forms of these reads lead to the ones here.
 class View final : public rocksdb::StackableDB {
  public:
+  using Columns = rocksdb::PinnableWideColumns;
   using Handle = rocksdb::ColumnFamilyHandle;
   using Options = rocksdb::ReadOptions;
   using Slice = rocksdb::Slice;
   using Status = rocksdb::Status;
   using Value = rocksdb::PinnableSlice;
   using StackableDB::Get;
+  using StackableDB::GetEntity;
+  using StackableDB::GetMergeOperands;
   using StackableDB::KeyMayExist;
   using StackableDB::MultiGet;
   using StackableDB::NewIterator;
@@ -68,13 +71,77 @@ class View final : public rocksdb::StackableDB {
     db_->MultiGet(pinned(options), family, count, keys, values, statuses, is_sorted);
   }
 #endif
+  Status GetEntity(const Options& options,
+                   Handle* family,
+                   const Slice& key,
+                   Columns* columns) override {
+    return db_->GetEntity(pinned(options), family, key, columns);
+  }
+  Status GetMergeOperands(const Options& options,
+                          Handle* family,
+                          const Slice& key,
+                          Value* operands,
+                          rocksdb::GetMergeOperandsOptions* limits,
+                          int* count) override {
+    return db_->GetMergeOperands(pinned(options), family, key, operands, limits, count);
+  }
+#if ROCKSDB_MAJOR >= 9
+  using StackableDB::MultiGetEntity;
+  void MultiGetEntity(const Options& options,
+                      Handle* family,
+                      std::size_t count,
+                      const Slice* keys,
+                      Columns* columns,
+                      Status* statuses,
+                      bool is_sorted) override {
+    db_->MultiGetEntity(pinned(options), family, count, keys, columns, statuses, is_sorted);
+  }
+  void MultiGetEntity(const Options& options,
+                      std::size_t count,
+                      Handle** families,
+                      const Slice* keys,
+                      Columns* columns,
+                      Status* statuses,
+                      bool is_sorted) override {
+    db_->MultiGetEntity(pinned(options), count, families, keys, columns, statuses, is_sorted);
+  }
+#endif
+#if ROCKSDB_MAJOR >= 10
+  using Groups = rocksdb::PinnableAttributeGroups;
+  Status GetEntity(const Options& options, const Slice& key, Groups* groups) override {
+    return db_->GetEntity(pinned(options), key, groups);
+  }
+  void MultiGetEntity(const Options& options,
+                      std::size_t count,
+                      const Slice* keys,
+                      Groups* groups) override {
+    db_->MultiGetEntity(pinned(options), count, keys, groups);
+  }
+  std::unique_ptr<rocksdb::Iterator> NewCoalescingIterator(
+      const Options& options, const std::vector<Handle*>& families) override {
+    return db_->NewCoalescingIterator(for_iterators(options), families);
+  }
+  std::unique_ptr<rocksdb::AttributeGroupIterator> NewAttributeGroupIterator(
+      const Options& options, const std::vector<Handle*>& families) override {
+    return db_->NewAttributeGroupIterator(for_iterators(options), families);
+  }
+#endif
+#if ROCKSDB_MAJOR >= 11
+  std::unique_ptr<rocksdb::MultiScan> NewMultiScan(const Options& options,
+                                                   Handle* family,
+                                                   const rocksdb::MultiScanArgs& ranges) override {
+    return db_->NewMultiScan(for_iterators(options), family, ranges);
+  }
+#endif
   // NOLINTEND(readability-function-size)
   bool KeyMayExist(const Options& options,
                    Handle* family,
                    const Slice& key,
                    std::string* value,
                    bool* is_found) override {
-    return db_->KeyMayExist(pinned(options), family, key, value, is_found);
+    if (snapshot_) return db_->KeyMayExist(pinned(options), family, key, value, is_found);
+    if (is_found != nullptr) *is_found = false;  // RocksDB would look into the memtables.
+    return true;
   }
   rocksdb::Iterator* NewIterator(const Options& options, Handle* family) override {
     return db_->NewIterator(for_iterators(options), family);

@@ -18,6 +18,7 @@
 #include "raftkit/request_transport.hpp"
 #include "raftkit/slowness_log.hpp"
 
+#include "base/full_disk.hpp"
 #include "base/unique_function.hpp"
 #include "base/worker.hpp"
 #include "hub/hub.hpp"
@@ -164,9 +165,8 @@ class Engine final : private hub::HostPorts,
   [[nodiscard]] LogStorage& log() { return *log_; }
   [[nodiscard]] SharedLog* shared_log() const { return shared_log_; }
   [[nodiscard]] LogSink& log_sink() const { return *log_sink_; }
-  /// Remembers why the log or a state machine has last paused. On the strand.
-  void note_shortage(std::string_view message);
-  [[nodiscard]] bool lacks_descriptors() const { return lacks_descriptors_; }
+  /// Returns why the log has last paused. On the strand.
+  [[nodiscard]] base::Lacking log_lacks() const { return log_lacks_; }
   [[nodiscard]] MetricsSink& metrics() const { return *metrics_; }
   [[nodiscard]] ApplyPool& apply_pool() { return apply_pool_; }
   [[nodiscard]] QueryThreads& query_threads() { return query_threads_; }
@@ -254,7 +254,7 @@ class Engine final : private hub::HostPorts,
   Inbox<Job> inbox_;
   std::vector<Job> spare_jobs_;  // empty, and kept for its memory
   std::shared_ptr<LogSink> log_sink_;
-  bool lacks_descriptors_ = false;
+  base::Lacking log_lacks_ = base::Lacking::disk_space;
   std::shared_ptr<MetricsSink> metrics_;
   std::shared_ptr<LogStorage> log_;
   SharedLog* shared_log_;  // null for a single Node

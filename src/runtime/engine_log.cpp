@@ -31,10 +31,6 @@ void log_holders(LogSink& sink, const hub::HubStatus& status, const std::string&
 
 }  // namespace
 
-void Engine::note_shortage(std::string_view message) {
-  lacks_descriptors_ = base::lacks_descriptor(message);
-}
-
 void Engine::observe(const hub::HostEvent& event) {
   using Kind = hub::HostEvent::Kind;
   if (tracer_ != nullptr) tracer_->on_event(event);
@@ -43,7 +39,7 @@ void Engine::observe(const hub::HostEvent& event) {
       return log_sink_->log(
           LogLevel::error,
           "log_full",
-          lacks_descriptors_
+          log_lacks_ == base::Lacking::descriptors
               ? "no file descriptor for the log: proposals are refused until one is free"
               : "no disk space for the log: proposals are refused until disk space is freed",
           {{"error", event.detail}});

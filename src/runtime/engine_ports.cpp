@@ -98,7 +98,7 @@ DiskWorker::Reports Engine::disk_reports() {
           .is_full =
               [this](Error error) {
                 tell_hub([this, error = std::move(error)] {
-                  note_shortage(error.message());
+                  log_lacks_ = base::what_is_lacking(error.message());
                   hub_.log_is_full(error);
                 });
               },

@@ -148,6 +148,8 @@ class Group final : private hub::ReplicaPorts,
   [[nodiscard]] GroupId id() const { return id_; }
   [[nodiscard]] bool is_witness() const { return is_witness_; }
   [[nodiscard]] Engine& engine() const { return *engine_; }
+  /// Returns why the state machine has last paused. On the strand.
+  [[nodiscard]] base::Lacking state_lacks() const { return state_lacks_; }
   [[nodiscard]] const boost::asio::any_io_executor& executor() const { return engine_->executor(); }
   [[nodiscard]] StateMachine& state_machine() const { return state_machine_; }
   [[nodiscard]] SnapshotStore& snapshots() const { return *snapshots_; }
@@ -251,6 +253,7 @@ class Group final : private hub::ReplicaPorts,
   GroupWatches watches_{*this};
   std::vector<std::weak_ptr<PendingCapture>> pending_captures_;  // that wait for the apply worker
   std::uint32_t ticks_until_resume_ = 0;  // of a state machine that lacks disk space
+  base::Lacking state_lacks_ = base::Lacking::disk_space;
   std::uint32_t paused_timeouts_ = 0;
   std::uint64_t room_for_voters_bytes_ = 0;  // for the log that absent voters need
   std::vector<detail::Completion<error_code>> stop_done_;

@@ -64,7 +64,7 @@ void Group::on_applied(driver::ApplyBatch batch, Result<void> outcome) {
 void Group::on_room(Result<void> room) {
   in_strand([this, room = std::move(room)] {
     if (!room) {
-      engine_->note_shortage(room.error().message());
+      state_lacks_ = base::what_is_lacking(room.error().message());
       fail_captures();
     }
     if (room) {
@@ -73,9 +73,9 @@ void Group::on_room(Result<void> room) {
       log_.log(
           LogLevel::error,
           "state_full",
-          engine_->lacks_descriptors()
-              ? "no file descriptor for the state machine: the replica pauses until one is free"
-              : "no disk space for the state machine: the replica pauses until disk space is freed",
+          state_lacks_ == base::Lacking::disk_space
+              ? "no disk space for the state machine: the replica pauses until disk space is freed"
+              : "the state machine cannot use its files: the replica pauses until it can",
           {{"error", room.error().message()}});
     }
     driver().set_state_full(!room);

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/full_disk.hpp"
 #include "base/no_throw.hpp"
 #include "runtime/group.hpp"
 
@@ -11,6 +12,15 @@ namespace raftkit::runtime {
 
 GroupTimer::Answer GroupTimer::ask(Term term) const {
   if (!is_wanted_.load(std::memory_order_relaxed)) return std::optional<Next>();
+  Answer answer = ask_once(term);
+  base::StateCaller* const caller = base::StateCaller::current();
+  while (!answer && base::lacks_descriptor(answer.error().message()) && caller != nullptr &&
+         caller->wait_for_room(answer.error()))
+    answer = ask_once(term);
+  return answer;
+}
+
+GroupTimer::Answer GroupTimer::ask_once(Term term) const {
   return base::no_throw(Errc::state_machine_failed, [&]() -> Answer {
     const std::optional<TimedCommand> timed = group_.state_machine().next_timed_command();
     if (!timed) return std::optional<Next>();

@@ -39,6 +39,7 @@ class GroupTimer {
   [[nodiscard]] const std::optional<Next>& next() const { return next_; }
 
  private:
+  [[nodiscard]] Answer ask_once(Term term) const;
   void maybe_propose(const Next& next);
   void on_outcome(std::uint64_t at, error_code failed);
 

@@ -28,11 +28,13 @@ class StagingDirectory {
 
   Result<void> create() {
     if (std::exchange(exists_, true)) return {};
+    remove_leftovers();
     return disk_.create_directories(path_);
   }
-  /// If this fails, the next FileSnapshots::open() removes the directory.
+  /// A removal needs a descriptor, but a new name does not.
   void remove() {
-    if (std::exchange(exists_, false)) (void)disk_.remove_tree(path_);
+    if (std::exchange(exists_, false) && !disk_.remove_tree(path_))
+      (void)disk_.rename(path_, path_ + kLeftover);
   }
   [[nodiscard]] std::uint64_t snapshot_bytes() const { return tree_bytes(disk_, snapshot()); }
   Result<void> call(const FileSnapshots::Callback& callback) const {
@@ -40,6 +42,18 @@ class StagingDirectory {
   }
 
  private:
+  static constexpr const char* kLeftover = ".leftover";
+
+  void remove_leftovers() const {
+    const std::string parent = parent_directory(path_);
+    const auto names = disk_.list(parent);
+    if (!names) return;
+    for (const std::string& name : *names) {
+      if (name.starts_with(kStagingPrefix) && name.ends_with(kLeftover))
+        (void)disk_.remove_tree(archive_path(parent, name));
+    }
+  }
+
   Disk& disk_;
   std::string path_;
   bool exists_ = false;

@@ -44,7 +44,7 @@ TEST_CASE("The copies of the writes count against the program's write buffers") 
                          : options.database.db_write_buffer_size) = 4 * kMebibyte;
   LoneDatabase state(options);
 
-  state.apply(std::vector(25, std::string(100'000, 'a')));
+  state.apply(std::vector(17, std::string(100'000, 'a')));
 
   wait_until([&] { return state.files.begun > 0; });
 }

@@ -24,9 +24,9 @@ TEST_CASE("A flush within a batch stores the index of the last command that it h
   CHECK((state.machine->rows() == 2 && state.machine->rows("copy") == 2));
 }
 
-TEST_CASE("When one family's memtable is full, all families are flushed with the index") {
+TEST_CASE("When the write buffers are full, all families are flushed with the index") {
   RocksDbOptions options{.families = {{"copy", {}}}, .sessions = false};
-  options.families[0].options.write_buffer_size = 1 << 20;
+  options.database.write_buffer_size = options.families[0].options.write_buffer_size = 1 << 20;
   LoneDatabase state(options);
   state.apply(mebibytes(2));
   wait_until([&] {

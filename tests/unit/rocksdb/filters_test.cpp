@@ -50,6 +50,7 @@ struct Filtered {
   [[nodiscard]] RocksDbOptions options() const {
     RocksDbOptions made;
     made.database.compaction_filter_factory = filters;
+    made.database.disable_auto_compactions = true;
     return made;
   }
   void apply_at(std::uint64_t time) {
@@ -95,6 +96,36 @@ TEST_CASE("A compaction filter and its factory get the rows, time and index of t
   must(filtered.state.sync());
   filtered.compact();
   CHECK_THAT(seen, Catch::EndsWith("12 50000 2;"));
+}
+
+TEST_CASE("Each kind of read in a compaction filter misses the commands since the flush") {
+  Filtered filtered;
+  filtered.state.machine->before_command = [](const Command&, auto& batch) {
+    IndexedRows::check(batch.Delete("1"));
+  };
+  filtered.apply_at(200);
+  std::vector<bool> found;
+  filtered.filters->is_dead = [&] {
+    const auto open = filtered.state.machine->database();
+    rocksdb::DB& db = *open->db;
+    std::string value;
+    std::vector<std::string> values;
+    rocksdb::PinnableWideColumns columns;
+    rocksdb::PinnableSlice operand;
+    rocksdb::GetMergeOperandsOptions limits;
+    limits.expected_max_number_of_operands = 1;
+    int count = 0;
+    found = {
+        db.KeyMayExist({}, "1", &value),
+        db.MultiGet({}, {"1"}, &values).at(0).ok(),
+        db.GetEntity({}, db.DefaultColumnFamily(), "1", &columns).ok(),
+        db.GetMergeOperands({}, db.DefaultColumnFamily(), "1", &operand, &limits, &count).ok()};
+    return false;
+  };
+
+  filtered.compact();
+
+  CHECK(found == std::vector(4, true));
 }
 
 TEST_CASE("A compaction filter drops nothing in a flush, or while an older read goes on") {

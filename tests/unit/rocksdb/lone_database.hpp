@@ -70,7 +70,11 @@ struct TableFiles final : rocksdb::EnvWrapper {
 struct MeasuredDisk final : storage::DiskWrapper {
   MeasuredDisk() : DiskWrapper(storage::posix_disk()) {}
   Result<std::uint64_t> free_bytes(const std::string& /*path*/) override { return free.load(); }
+  Result<void> remove_tree(const std::string& path) override {
+    return keeps_trees ? Errc::out_of_space : DiskWrapper::remove_tree(path);
+  }
 
+  std::atomic<bool> keeps_trees = false;
   std::atomic<std::uint64_t> free = std::uint64_t{1} << 40;
 };
 

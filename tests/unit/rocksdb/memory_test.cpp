@@ -5,6 +5,7 @@
 #include <rocksdb/table.h>
 
 #include "rocks/pool.hpp"
+#include "rocks/settings.hpp"
 #include "unit/rocksdb/lone_database.hpp"
 
 namespace raftkit::test::rocksdb_memory {

@@ -58,7 +58,7 @@ void draw_tables(Dice& dice, rocksdb::ColumnFamilyOptions& family) {
 void draw_family(Dice& dice, rocksdb::ColumnFamilyOptions& family) {
   draw_tables(dice, family);
   family.level0_file_num_compaction_trigger = 2 + static_cast<int>(dice.below(3));
-  if (dice.draws(2, "small-buffers")) family.write_buffer_size = 128 << 10;
+  if (!dice.draws(4, "large-buffers")) family.write_buffer_size = 64 << 10;
   if (dice.draws(2, "uncompressed")) family.compression = rocksdb::kNoCompression;
   if (dice.draws(3, "small-files")) family.target_file_size_base = 4 << 10;
   if (dice.draws(4, "universal")) family.compaction_style = rocksdb::kCompactionStyleUniversal;

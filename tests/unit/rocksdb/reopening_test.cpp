@@ -134,6 +134,20 @@ TEST_CASE(
   CHECK((must(state.crash()) == Index{2} && state.machine->rows("copy") == 2));
 }
 
+TEST_CASE("A reopening that cannot remove its directory leaves that to the next one") {
+  LoneDatabase state;
+  state.apply({"a"});
+  state.files.is_full = state.disk.keeps_trees = true;
+  CHECK_FALSE(state.sync());
+  CHECK_FALSE(state.sync());
+  CHECK_FALSE(std::filesystem::is_empty(state.root / "staging"));
+
+  state.files.is_full = state.disk.keeps_trees = false;
+
+  wait_until([&] { return state.sync().has_value(); });
+  CHECK(std::filesystem::is_empty(state.root / "staging"));
+}
+
 TEST_CASE("A database whose callback blocks holds up no other one of its pool") {
   Barrier barrier;
   const RocksDbOptions options{.sessions = false, .pool = RocksDbPool(16 << 20)};
@@ -156,6 +170,9 @@ TEST_CASE("Many small memtables do not reach the limit of a WriteBufferManager")
     groups.emplace_back(options).apply({std::string(3'000, 'a')});
     REQUIRE(manager->mutable_memtable_memory_usage() <= manager->buffer_size() / 4 * 3);
   }
+  CHECK(manager->mutable_memtable_memory_usage() > manager->buffer_size() / 2);
+  groups.clear();
+  CHECK((manager->memory_usage() == 0 && manager->mutable_memtable_memory_usage() == 0));
 }
 
 TEST_CASE("The words of a path do not decide what an error means") {

@@ -76,13 +76,17 @@ rocksdb::Options without_checksums() {
 
 void put_without_checksums(const fs::path& database, const std::string& text) {
   std::vector<rocksdb::ColumnFamilyHandle*> families;
+#if ROCKSDB_MAJOR >= 10
+  std::unique_ptr<rocksdb::DB> opened;
+#else
   rocksdb::DB* opened = nullptr;
+#endif
   Text::check(rocksdb::DB::Open({},
                                 database,
                                 {{"default", without_checksums()}, {"copy", {}}, {"raftkit", {}}},
                                 &families,
                                 &opened));
-  const std::unique_ptr<rocksdb::DB> db(opened);
+  const std::unique_ptr<rocksdb::DB> db(std::exchange(opened, nullptr));
   for (auto* family : families)
     Text::check(db->DestroyColumnFamilyHandle(family));
   Text::check(db->Put({}, "text", text));

@@ -72,4 +72,28 @@ TEST_CASE("The log pauses while it cannot open a file, and loses nothing") {
   CHECK(std::stoull(ask(services.start(0, options), "a")) == count + 1);
 }
 
+TEST_CASE("A state machine that lacks a descriptor for its next deadline only pauses") {
+  struct Reading final : CounterMachine {
+    explicit Reading(const std::atomic<bool>& given) : lacks(given) {}
+    [[nodiscard]] std::optional<TimedCommand> next_timed_command() const override {
+      if (lacks) throw std::system_error(EMFILE, std::generic_category(), "cannot open a table");
+      return std::nullopt;
+    }
+    const std::atomic<bool>& lacks;
+  };
+  std::atomic<bool> lacks = false;
+  Services services(1);
+  services.machine = [&](const auto&) { return with_sessions(std::make_unique<Reading>(lacks)); };
+  const Service& member = services.start(0);
+  ask(member, "a");
+  lacks = true;
+  member.propose(Bytes::copy_of("a"), {}, [](const auto&) {});
+  wait_until([&] { return must(member.status()).log_full; });
+
+  lacks = false;
+
+  wait_until([&] { return !must(member.status()).log_full; });
+  CHECK(ask(member, "a") == "3");
+}
+
 }  // namespace raftkit::test::descriptors
