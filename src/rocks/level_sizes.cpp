@@ -43,7 +43,7 @@ void LevelSizes::on_flushed(const std::string& family, std::uint64_t bytes) {
 }
 
 /// Each change writes the file OPTIONS, which a family that fits into its first level can spare.
-void LevelSizes::maybe_adjust(const RocksDbStateMachine::Database& database) {
+void LevelSizes::maybe_adjust(const OpenDatabase& database) {
   if (!is_due_ || !is_due_.exchange(false)) return;
   for (auto& [name, own] : families_) {
     std::unique_lock lock(mutex_);
@@ -55,12 +55,12 @@ void LevelSizes::maybe_adjust(const RocksDbStateMachine::Database& database) {
     const bool is_large = wanted > 0 && 2 * wanted < std::min(own.first_level_bytes, stored);
     if (!is_large && wanted < 2 * own.first_level_bytes) continue;
     own.first_level_bytes = wanted;
-    // The options take effect even if RocksDB cannot save them.
-    (void)database.db->SetOptions(
+    const auto changed = database.set_options(
         handle,
         {{"max_bytes_for_level_base", std::to_string(wanted)},
          {"target_file_size_base", std::to_string(std::min(wanted / 2, kUsualFileBytes))},
          {"target_file_size_multiplier", std::to_string(growth_of_files(wanted))}});
+    if (!changed) return;
   }
 }
 

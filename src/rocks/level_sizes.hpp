@@ -7,7 +7,7 @@
 #include <mutex>
 #include <string>
 
-#include "raftkit/rocksdb.hpp"
+#include "rocks/open_database.hpp"
 
 namespace raftkit::rocks {
 
@@ -19,7 +19,7 @@ class LevelSizes {
   void take_over(rocksdb::ColumnFamilyDescriptor& family);
   void on_flushed(const std::string& family, std::uint64_t bytes);
   /// Changes the options of the families whose flushes have grown or shrunk much.
-  void maybe_adjust(const RocksDbStateMachine::Database& database);
+  void maybe_adjust(const OpenDatabase& database);
 
  private:
   struct Family {

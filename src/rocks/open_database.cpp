@@ -37,6 +37,10 @@ Result<void> open_rocksdb(const Settings& settings,
   database.reset(opened);
 #endif
   [[maybe_unused]] static const int registered = std::atexit([] { is_process_ending() = true; });
+  // RocksDB says so whenever only its first attempt to open the file CURRENT has failed.
+  if (!settings.database.use_direct_reads &&
+      status.ToString().find("Direct I/O is not supported") != std::string::npos)
+    return as_shortage(Error(Errc::io_error, "RocksDB could not open " + directory + "/CURRENT"));
   return result_of(status);
 } catch (const std::system_error& failure) {
   return as_shortage(
@@ -69,8 +73,10 @@ class OpenDatabase::Listener final : public rocksdb::EventListener {
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override {
     if (!status->ok()) *status = rocksdb::Status(*status, rocksdb::Status::kFatalError);
     if (reason == rocksdb::BackgroundErrorReason::kCompaction) has_failed_compaction = true;
+    report(result_of(*status));
+  }
+  void report(const Result<void>& outcome) {
     const std::lock_guard lock(mutex_);
-    const auto outcome = result_of(*status);
     if (observer_ == nullptr) early_failure_ = outcome;
     if (observer_ != nullptr && !outcome) observer_->on_failed(outcome.error());
   }
@@ -135,11 +141,24 @@ Result<void> OpenDatabase::check_stand_ins() const {
 }
 
 Result<void> OpenDatabase::start_compactions() const {
-  std::vector<rocksdb::ColumnFamilyHandle*> waiting;
   for (const auto& [name, family] : settings_.families) {
-    if (postpones(family)) waiting.push_back(families.at(name));
+    if (!postpones(family)) continue;
+    auto started = set_options(families.at(name), {{"disable_auto_compactions", "false"}});
+    if (!started) return started;
   }
-  return result_of(db->EnableAutoCompaction(waiting));
+  return {};
+}
+
+/// It writes to the MANIFEST. Unlike a flush, it does not stop RocksDB if that fails, and after a
+/// second such failure RocksDB 7.8 deletes the valid MANIFEST.
+Result<void> OpenDatabase::set_options(
+    rocksdb::ColumnFamilyHandle* family,
+    const std::unordered_map<std::string, std::string>& options) const {
+  auto outcome = result_of(db->SetOptions(family, options));
+  if (outcome) return outcome;
+  (void)db->DisableFileDeletions();
+  listener_->report(outcome);
+  return outcome;
 }
 
 void OpenDatabase::maybe_adjust_levels() const {

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <memory>
 #include <string>
+#include <unordered_map>
 
 #include "base/interface.hpp"
 #include "rocks/filters.hpp"
@@ -36,6 +37,10 @@ class OpenDatabase : public RocksDbStateMachine::Database {
 
   [[nodiscard]] Result<void> start_compactions() const;
   void maybe_adjust_levels() const;
+  /// If this fails, the database has failed.
+  [[nodiscard]] Result<void> set_options(
+      rocksdb::ColumnFamilyHandle* family,
+      const std::unordered_map<std::string, std::string>& options) const;
   /// Waits until no job changes a file. Afterwards the database only serves reads.
   void abandon() const;
   /// Notes that another database has taken its place, so that its files go with it.

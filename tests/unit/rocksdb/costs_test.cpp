@@ -2,6 +2,7 @@
 #include <rocksdb/iostats_context.h>
 #include <rocksdb/sst_file_manager.h>
 
+#include "unit/rocksdb/failing_files.hpp"
 #include "unit/rocksdb/lone_database.hpp"
 
 namespace raftkit::test::rocksdb_costs {
@@ -36,6 +37,30 @@ TEST_CASE("The first level follows the size of a flush, unless the program has s
   flush(state, 4 * kMebibyte, 5);
   CHECK(now().max_bytes_for_level_base > 6 * kMebibyte);
   CHECK(now().target_file_size_multiplier == 2);
+}
+
+TEST_CASE("A database that cannot store the new sizes of its levels is opened again") {
+  FailingFiles files(1);
+  RocksDbOptions options{.families = {{"copy", {}}}, .sessions = false};
+  options.database.env = &files;
+  options.database.level0_file_num_compaction_trigger = 10;
+  options.families[0].options.level0_file_num_compaction_trigger = 10;
+  LoneDatabase state(options);
+  flush(state, kMebibyte / 16, 2);
+  flush(state, 8 * kMebibyte);
+  const auto first = state.machine->database();
+
+  // Small flushes follow, until the wanted size is far below that of the data.
+  for (int each = 0; each < 4 && state.machine->database() == first; ++each) {
+    files.fails_manifests = true;
+    state.apply({"a"});
+    files.fails_manifests = false;
+    must(state.sync());
+  }
+
+  CHECK(state.machine->database() != first);
+  const Index applied = must(state.machine->applied_index());
+  CHECK((must(state.crash()) == applied && state.machine->rows("copy") == applied.value));
 }
 
 TEST_CASE("The copies of the writes count against the program's write buffers") {

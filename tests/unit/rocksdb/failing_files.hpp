@@ -1,6 +1,7 @@
 // The files of a RocksDB database, with errors at random and with power cuts.
 #pragma once
 
+#include <atomic>
 #include <cerrno>
 #include <filesystem>
 #include <map>
@@ -69,6 +70,8 @@ class FailingFiles final : public rocksdb::EnvWrapper {
   /// RocksDB waits for a second after each failed job.
   void SleepForMicroseconds(int /*microseconds*/) override { target()->SleepForMicroseconds(500); }
 
+  std::atomic<bool> fails_manifests = false;
+
  private:
   class File final : public rocksdb::WritableFile {
    public:
@@ -97,6 +100,8 @@ class FailingFiles final : public rocksdb::EnvWrapper {
 
   /// Only a lack of descriptors keeps a file from being read, and it affects nothing but opening.
   Status draw(const std::string& call, const std::string& path) {
+    if (fails_manifests && path.find("/MANIFEST") != std::string::npos)
+      return Status::NoSpace(path);
     const std::lock_guard lock(mutex_);
     const bool can_fail =
         number_ == EMFILE ? call.starts_with("While open") : !call.ends_with("read");

@@ -81,7 +81,7 @@ struct MeasuredDisk final : storage::DiskWrapper {
 struct LoneDatabase {
   explicit LoneDatabase(RocksDbOptions given = {.families = {{"copy", {}}}, .sessions = false})
       : options(std::move(given)) {
-    options.database.env = &files;
+    if (options.database.env == rocksdb::Env::Default()) options.database.env = &files;
     options.database.avoid_flush_during_shutdown = true;
     options.database.compression = rocksdb::kNoCompression;
     machine.emplace(StateMachineHome{root.path(), true, &disk, nullptr, log}, options);

@@ -224,9 +224,11 @@ class Run final : base::StateCaller {
       durable_ = durable->value;
   }
 
-  /// CompactRange() would flush first. A compaction in the background may hold the files already.
+  /// CompactRange() would flush first. Unlike the compactions in the background, which may hold the
+  /// files already, CompactFiles() does not survive an error in the MANIFEST.
   void compact() {
     const auto database = subject_->database();
+    files_.fail(0);
     for (const auto& [name, family] : database->families) {
       rocksdb::ColumnFamilyMetaData stored;
       database->db->GetColumnFamilyMetaData(family, &stored);
@@ -345,7 +347,7 @@ void check_seeds(std::uint64_t count) {
   for (std::uint64_t each = 0; each < count; ++each) {
     if (!failures[each].empty()) FAIL_CHECK("seed " << first + each << ": " << failures[each]);
   }
-  CHECK(dropped > 0);
+  CHECK((count == 1 || dropped > 0));
 }
 
 TEST_CASE("Random options, file errors and power cuts change no answer", "[options]") {
@@ -354,6 +356,10 @@ TEST_CASE("Random options, file errors and power cuts change no answer", "[optio
 
 TEST_CASE("Random options change no answer in 2,000 seeds", "[.many_options]") {
   check_seeds(2'000);
+}
+
+TEST_CASE("Random options change no answer with RAFTKIT_SEED alone", "[.one_seed]") {
+  check_seeds(1);
 }
 
 }  // namespace raftkit::test::rocksdb_random_options
