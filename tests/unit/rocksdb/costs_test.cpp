@@ -49,12 +49,12 @@ TEST_CASE("A database that cannot store the new sizes of its levels is opened ag
   flush(state, kMebibyte / 16, 2);
   flush(state, 8 * kMebibyte);
   const auto first = state.machine->database();
+  state.machine->before_command = [&](const auto&...) { files.fails_manifests = false; };
 
   // Small flushes follow, until the wanted size is far below that of the data.
   for (int each = 0; each < 4 && state.machine->database() == first; ++each) {
     files.fails_manifests = true;
     state.apply({"a"});
-    files.fails_manifests = false;
     must(state.sync());
   }
 

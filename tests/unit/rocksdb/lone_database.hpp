@@ -73,8 +73,18 @@ struct MeasuredDisk final : storage::DiskWrapper {
   Result<void> remove_tree(const std::string& path) override {
     return keeps_trees ? Errc::out_of_space : DiskWrapper::remove_tree(path);
   }
+  Result<void> link(const std::string& from, const std::string& to) override {
+    return has_no_links ? Errc::not_supported : DiskWrapper::link(from, to);
+  }
+  Result<std::unique_ptr<storage::WritableFile>> open_writable(const std::string& path,
+                                                               Open mode) override {
+    if (has_no_descriptor) return Errc::out_of_space;
+    return DiskWrapper::open_writable(path, mode);
+  }
 
   std::atomic<bool> keeps_trees = false;
+  std::atomic<bool> has_no_links = false;
+  std::atomic<bool> has_no_descriptor = false;
   std::atomic<std::uint64_t> free = std::uint64_t{1} << 40;
 };
 

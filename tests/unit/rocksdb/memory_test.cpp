@@ -2,6 +2,7 @@
 #include <deque>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/perf_context.h>
+#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 
 #include "rocks/pool.hpp"
@@ -75,8 +76,24 @@ TEST_CASE("The pool of the process does not cut a larger write buffer short") {
 
   CHECK(rocks::Pool::of_process({}, {}) == usual);
   CHECK(rocks::Pool::of_process(large, {}) != usual);
+  RocksDbOptions large_in_all;
+  large_in_all.database.db_write_buffer_size = RocksDbPool::kDefaultBytes;
+  CHECK(rocks::Pool::of_process(large_in_all, {}) != usual);
   const StateMachineHome placed{.directory = "", .is_placed = true};
   CHECK(rocks::Pool::of_process(large, placed) == rocks::Pool::of_process({}, placed));
+}
+
+TEST_CASE("A pool partitions each filter that holds whole keys") {
+  Tables tables;
+  tables.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  tables.whole_key_filtering = GENERATE(false, true);
+  RocksDbOptions options = with_tables(tables);
+  options.database.prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(1));
+  options.pool = RocksDbPool(16 << 20);
+
+  const LoneDatabase state(options);
+
+  CHECK(tables_of(*state.machine).partition_filters == tables.whole_key_filtering);
 }
 
 TEST_CASE("A lookup reads one block of a table whose filter is larger than a shard of the cache") {

@@ -148,6 +148,33 @@ TEST_CASE("A reopening that cannot remove its directory leaves that to the next 
   CHECK(std::filesystem::is_empty(state.root / "staging"));
 }
 
+TEST_CASE("Without hard links, a reopening copies the files as soon as it can") {
+  LoneDatabase state;
+  state.apply({"a"});
+  state.files.is_full = true;
+  CHECK_FALSE(state.sync());
+  state.files.is_full = false;
+  state.disk.has_no_links = state.disk.has_no_descriptor = true;
+  CHECK(error_of(state.sync()) == Errc::out_of_space);
+
+  state.disk.has_no_descriptor = false;
+
+  wait_until([&] { return state.sync().has_value(); });
+  CHECK((must(state.crash()) == Index{1} && state.machine->rows() == 1));
+}
+
+TEST_CASE("Only an existing database on a full disk opens without its files") {
+  LoneDatabase state;
+  state.machine.reset();
+  state.files.has_no_byte = true;
+
+  IndexedRows fresh({state.root / "fresh", true, &state.disk}, state.options);
+
+  CHECK(error_of(fresh.applied_index()) == Errc::out_of_space);
+  state.files.failure = system_error("While open a file for appending", "MANIFEST", EROFS);
+  CHECK(error_of(state.crash()) == Errc::io_error);
+}
+
 TEST_CASE("A database whose callback blocks holds up no other one of its pool") {
   Barrier barrier;
   const RocksDbOptions options{.sessions = false, .pool = RocksDbPool(16 << 20)};
