@@ -90,7 +90,7 @@ class Filters::Filter final : public rocksdb::CompactionFilter {
 
  private:
   template <class Ask>
-  Decision decide(const Ask& ask) const {
+  [[nodiscard]] Decision decide(const Ask& ask) const {
     Decision decision = Decision::kKeep;
     const bool counts = filters_.run([&] { decision = ask(*given_); });
     return counts && !filters_.has_older_reads() ? decision : Decision::kKeep;

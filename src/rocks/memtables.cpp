@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/no_throw.hpp"
+#include "rocks/write_copies.hpp"
 
 namespace raftkit::rocks {
 

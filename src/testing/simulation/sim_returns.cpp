@@ -296,7 +296,9 @@ void SimReturns::restore_twice() {
                               .generation = world_.random.next() | 1U});
     known_.at(group) = std::make_shared<Known>();
     const SimTime end = world_.now() + kRound;
-    const auto leads = [&] { return *is_seeded && host.find(group) && host.find(group)->leads(); };
+    const auto leads = [&] {
+      return *is_seeded && host.find(group) != nullptr && host.find(group)->leads();
+    };
     while (!leads() && world_.now() < end && !world_.is_cut_short())
       world_.run_for(milliseconds(100));
     if (leads()) renew_sessions(*host.find(group), sessions);

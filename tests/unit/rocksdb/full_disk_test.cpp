@@ -112,7 +112,8 @@ TEST_CASE("A capture that cannot begin its flush fails, also if the room returns
   const auto source = state.capture();
 
   auto read = std::async(std::launch::async, [&] { return LoneDatabase().restore(*source); });
-  CHECK(error_of(get(std::move(read))) == Errc::out_of_space);
+  const Result<void> outcome = get(std::move(read));
+  CHECK(error_of(outcome) == Errc::out_of_space);
   barrier.open();
 }
 
