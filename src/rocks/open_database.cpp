@@ -73,9 +73,9 @@ class OpenDatabase::Listener final : public rocksdb::EventListener {
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override {
     if (!status->ok()) *status = rocksdb::Status(*status, rocksdb::Status::kFatalError);
     if (reason == rocksdb::BackgroundErrorReason::kCompaction) has_failed_compaction = true;
-    report(result_of(*status));
+    note_failure(result_of(*status));
   }
-  void report(const Result<void>& outcome) {
+  void note_failure(const Result<void>& outcome) {
     const std::lock_guard lock(mutex_);
     if (observer_ == nullptr) early_failure_ = outcome;
     if (observer_ != nullptr && !outcome) observer_->on_failed(outcome.error());
@@ -157,7 +157,7 @@ Result<void> OpenDatabase::set_options(
   auto outcome = result_of(db->SetOptions(family, options));
   if (outcome) return outcome;
   (void)db->DisableFileDeletions();
-  listener_->report(outcome);
+  listener_->note_failure(outcome);
   return outcome;
 }
 
