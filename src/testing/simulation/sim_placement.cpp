@@ -64,7 +64,7 @@ placement::Setup SimPlacement::setup_of(SimHost& host) const {
   (settings.are_zones_machines ? setup.options.machine : setup.options.zone) =
       "zone " + std::to_string(host.zone);
   setup.service = setup.proven = {.program = host.program};
-  // A lone founder's options name no other host, and nobody calls it once it is retired.
+  // A lone founder's options name no other host, and no host calls it once it is retired.
   if (settings.founders == 1 && host.id() == NodeId{1} && host.last_list != nullptr)
     setup.addresses = *host.last_list;
   setup.set_aside = [&world = world_, &host](runtime::Group& group, auto done) {
