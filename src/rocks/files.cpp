@@ -39,7 +39,7 @@ Result<void> link_database(storage::Disk& disk, const std::string& from, const s
     if (!holds_data(name)) continue;
     const std::string file = "/" + name;
     auto done = disk.link(from + file, to + file);
-    if (!done && done.error() != Errc::out_of_space) done = copy_file(disk, from + file, to + file);
+    if (!done) done = copy_file(disk, from + file, to + file);
     // A reader that ends lets RocksDB delete the tables that a compaction has replaced.
     if (!done && done.error() != Errc::not_found) return done;
   }

@@ -44,7 +44,7 @@ void LevelSizes::on_flushed(const std::string& family, std::uint64_t bytes) {
 
 /// Each change writes the file OPTIONS, which a family that fits into its first level can spare.
 void LevelSizes::maybe_adjust(const OpenDatabase& database) {
-  if (!is_due_ || !is_due_.exchange(false)) return;
+  if (!is_due_.exchange(false)) return;
   for (auto& [name, own] : families_) {
     std::unique_lock lock(mutex_);
     const auto wanted = static_cast<std::uint64_t>(own.wanted_bytes);

@@ -81,6 +81,10 @@ TEST_CASE("A digest reads each byte once, and follows the family to new files") 
   must(state.sync());
   rocksdb::get_iostats_context()->Reset();
 
+  CHECK_FALSE(must(must(state.machine->capture_digest({}))->step(4'096)));
+  CHECK(rocksdb::get_iostats_context()->bytes_read < 4 * row_bytes);
+  rocksdb::get_iostats_context()->Reset();
+
   const std::uint64_t digest = must(state.digest(4'096));
 
   CHECK(rocksdb::get_iostats_context()->bytes_read < 33 * row_bytes);

@@ -233,6 +233,13 @@ TEST_CASE("The memtables shrink with the free disk space") {
 
 namespace {
 
+bool takes_commands(LoneDatabase& state) try {
+  state.machine->require_room_to_apply();
+  return true;
+} catch (const DiskFull&) {
+  return false;
+}
+
 void check_that_commands_are_refused(LoneDatabase& state) {
   CHECK_THROWS_AS(state.machine->require_room_to_apply(), DiskFull);
   CHECK_THROWS_MATCHES(state.apply({"refused"}),
@@ -264,7 +271,7 @@ TEST_CASE("Without disk space a database takes what fits into memory, and then p
   if (is_surprise) wait_until([&] { return state.log->has("rocksdb"); });
   state.files.is_full = false;
   state.disk.free = std::uint64_t{1} << 40;
-  wait_until([&] { return state.sync().has_value(); });
+  wait_until([&] { return takes_commands(state); });
 
   CHECK(state.apply({mebibytes(1).front()}).size() == 128 << 10);
   CHECK(must(state.sync()).value == carried_out);

@@ -79,8 +79,22 @@ TEST_CASE("The pool of the process does not cut a larger write buffer short") {
   RocksDbOptions large_in_all;
   large_in_all.database.db_write_buffer_size = RocksDbPool::kDefaultBytes;
   CHECK(rocks::Pool::of_process(large_in_all, {}) != usual);
+  RocksDbOptions larger_in_all;
+  larger_in_all.database.db_write_buffer_size = 2 * RocksDbPool::kDefaultBytes;
+  CHECK(rocks::Pool::of_process(larger_in_all, {}) != rocks::Pool::of_process(large_in_all, {}));
+  RocksDbOptions more = large;
+  more.database.max_write_buffer_number = 3;
+  CHECK(rocks::Pool::of_process(more, {}) != rocks::Pool::of_process(large, {}));
+  RocksDbOptions unlimited;
+  unlimited.database.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(0);
+  CHECK(rocks::Pool::of_process(unlimited, {}) == usual);
   const StateMachineHome placed{.directory = "", .is_placed = true};
   CHECK(rocks::Pool::of_process(large, placed) == rocks::Pool::of_process({}, placed));
+}
+
+TEST_CASE("The cache gets three eighths of a pool, which has at least 16 MiB") {
+  CHECK(rocks::Pool::with_limit(1)->cache()->GetCapacity() == 6 << 20);
+  CHECK(rocks::Pool::with_limit(64 << 20)->cache()->GetCapacity() == 24 << 20);
 }
 
 TEST_CASE("A pool partitions each filter that holds whole keys") {

@@ -215,6 +215,13 @@ TEST_CASE("The words of a path do not decide what an error means") {
   CHECK(code_of(system_error("While fsync", "/" + full, EROFS)) == Errc::io_error);
   CHECK(code_of(system_error("While fsync", "/Merge operator failed", EDQUOT)) ==
         Errc::out_of_space);
+  CHECK(code_of(system_error("While fsync", "/1.sst", ENOSPC)) == Errc::out_of_space);
+  CHECK(code_of(system_error("While fsync", "/read/1.sst", EIO)) == Errc::io_error);
+  CHECK(code_of(system_error("While pread offset 0 len 9", "/1.sst", EINTR)) == Errc::io_error);
+  CHECK(code_of(rocksdb::Status::PathNotFound("/1.sst")) == Errc::damaged);
+  CHECK(code_of(rocksdb::Status::Corruption("Merge operator failed")) ==
+        Errc::state_machine_failed);
+  CHECK(error_of(rocks::as_shortage(Errc::damaged)) == Errc::damaged);
 }
 
 }  // namespace raftkit::test::rocksdb_reopening
