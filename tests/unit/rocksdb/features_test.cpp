@@ -93,6 +93,17 @@ TEST_CASE("With each feature, a compacted state and its snapshot have the same d
   CHECK_FALSE(copy.machine->database()->db->GetOptions().disable_auto_compactions);
 }
 
+TEST_CASE("A compaction filter goes on after a restore") {
+  LoneDatabase state(with("filter"));
+  state.apply({"a"});
+  must(state.restore(*state.capture()));
+
+  state.apply({"dead"});
+  state.compact();
+
+  CHECK(state.machine->rows() == 1);
+}
+
 TEST_CASE("A digest and a snapshot find a wrong byte") {
   RocksDbOptions options = with(GENERATE("tables", "blobs", "filter"));
   options.families.clear();
