@@ -178,10 +178,11 @@ struct NodeOptions {
 
   /// The size limit of the log that `retained_entries` keeps behind a snapshot. If `retained_bytes`
   /// is larger, that is the limit. The log therefore holds about snapshot_bytes plus this much. For
-  /// a follower that receives a snapshot, the leader keeps up to 20 times as much while it has the
-  /// disk space. For a voter that is absent, it keeps the log while that is smaller than the state
-  /// and than half of the free disk space, if both exceed a retained_bytes above 0. A state machine
-  /// on disk must tell its size for that, as SnapshotSource::state_bytes() of an unprepared source.
+  /// a follower that receives a snapshot, the leader keeps up to 20 times as much, or the size of
+  /// the state, but at most half of the free disk space. For a voter that is absent, it keeps the
+  /// log while that is smaller than the state and than half of the free disk space, if both exceed
+  /// a retained_bytes above 0. A state machine on disk must tell its size for that, as
+  /// SnapshotSource::state_bytes() of an unprepared source.
   std::uint64_t max_retained_bytes = std::uint64_t{128} << 20;
 
   /// This member keeps Membership::level from rising above this, so that the program can still be

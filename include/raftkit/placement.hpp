@@ -85,6 +85,13 @@ struct ClusterStatus {
     GroupId group;  ///< The replica's group.
     NodeId from;    ///< The host that it leaves, or 0 if the group gains a replica.
     NodeId to;      ///< Its new host.
+    std::chrono::milliseconds age = {};  ///< The time since the present coordinator first saw it.
+    std::uint64_t entries_left = 0;  ///< The entries that the leader has applied, and it has not.
+    std::uint64_t bytes_left = 0;    ///< Of its snapshot, or 0 if none of a known size is sent.
+    /// Whether it has made no progress for 15 election timeouts. It then leaves its place among
+    /// PlacementOptions::max_moves to another move.
+    bool is_stuck = false;
+    error_code last_error = {};  ///< The fault of the new replica, or of the move's last attempt.
   };
 
   /// The hosts, in ascending order of IDs.

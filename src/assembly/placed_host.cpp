@@ -191,6 +191,8 @@ placement::MeasureDisk measuring(storage::Disk& disk, const config::MemberOption
     placement::DiskSpace space{.reserve_bytes = storage::WalLogOptions().reserve_bytes};
     for (const GroupId group : groups)
       space.sizes.push_back(storage::tree_bytes(disk, storage::group_directory(root, group)));
+    space.set_aside_bytes =
+        storage::tree_bytes(disk, storage::parent_directory(root) + "/set-aside");
     // A host with stores of its own may have no such directory.
     const std::string path = disk.exists(root) ? root : storage::parent_directory(root);
     if (const auto free = disk.free_bytes(path)) space.free_bytes = *free;

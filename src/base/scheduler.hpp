@@ -1,6 +1,7 @@
 // The interface through which a simulation runs the jobs of worker threads.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 #include "raftkit/types.hpp"
@@ -16,7 +17,8 @@ class Scheduler {
   struct Task {
     enum class Kind : std::uint8_t { wake_up, log, background, apply, restore, save };
     Kind kind = Kind::wake_up;
-    GroupId group = {};  ///< of `apply`, `restore` and `save`
+    GroupId group = {};        ///< of `apply`, `restore` and `save`
+    std::size_t commands = 0;  ///< of `apply`
 
     [[nodiscard]] bool is_of(GroupId other) const { return kind >= Kind::apply && group == other; }
   };

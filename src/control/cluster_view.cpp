@@ -110,7 +110,7 @@ void ClusterView::take(Reports&& reports, const ClusterView* earlier) {
   if (!has_hosts) groups[{}].replicas.try_emplace(self);
   for (auto& [id, group] : groups) {
     count_members(*this, id, group);
-    group.goal = group.newest.commit;
+    group.goal = group.has_leaders_report() ? group.newest.applied : group.newest.commit;
     if (earlier != nullptr && earlier->groups.contains(id))
       group.goal = std::min(group.goal, earlier->groups.at(id).goal);
   }

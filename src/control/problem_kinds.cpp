@@ -43,9 +43,10 @@ constexpr auto kKinds = std::to_array<Kind>({
     {"certificate_expires", warning, "", "Replace the file. The member reads it again without a restart."},
     {"host_cloned", warning, "", "Stop the copy, and start it with an empty data directory."},
     {"no_descriptors", degraded, "the process has no file descriptor left", "Raise its limit, which is LimitNOFILE under systemd, or close connections."},
+    {"move_stuck", degraded, "", "Remove the cause; the logs of that host and of the group's leader have details. The cluster tries another host after --replace-after."},
 });
 // clang-format on
-static_assert(kKinds.size() == static_cast<std::size_t>(Code::no_descriptors) + 1);
+static_assert(kKinds.size() == static_cast<std::size_t>(Code::move_stuck) + 1);
 
 }  // namespace
 

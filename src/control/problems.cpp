@@ -27,6 +27,7 @@ class Diagnosis {
     }
     for (const auto& [id, host] : view_.hosts)
       examine_host(id, host);
+    if (view_.placement) examine_moves(view_.placement->moves);
     if (view_.list != nullptr && view_.list->is_begun && !view_.list->hosts.contains(view_.self))
       note({Code::not_a_member, view_.self});
     std::vector<Problem> all;
@@ -191,6 +192,15 @@ class Diagnosis {
     return is_owned && weigh(view_, id, Step::erase, {host})
                ? command("If that lasts,", "erase", id, host)
                : Remedy{"The program must erase the replica."};
+  }
+
+  void examine_moves(const std::vector<ClusterStatus::Move>& moves) {
+    for (const ClusterStatus::Move& move : moves) {
+      if (!move.is_stuck) continue;
+      std::string text = "the move to this host makes no progress";
+      if (move.last_error) text += ", and its last error is: " + move.last_error.message();
+      note({Code::move_stuck, move.to, {move.group}, text});
+    }
   }
 
   void examine_host(NodeId id, const HostView& host) {

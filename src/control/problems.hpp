@@ -54,6 +54,7 @@ enum class Code : std::uint8_t {
   certificate_expires,
   host_cloned,
   no_descriptors,
+  move_stuck,
 };
 
 struct Kind {

@@ -72,7 +72,10 @@ void add_replica(HostReport& report, runtime::Group& group, const placement::Pla
   if (own.problem.empty()) own.problem = kind_of(own.code).text;
   if (status.failure) own.problem += ": " + status.failure->message();
   own.unchanged_seconds = seconds_in(group.engine(), group.status().unchanged_ticks());
-  own.behind_seconds = seconds_in(group.engine(), group.status().behind_ticks());
+  if (const driver::Distances& distances = group.replica().driver().distances();
+      !distances.is_current(status.id))
+    own.behind_seconds =
+        std::max<std::uint64_t>(1, seconds_in(group.engine(), distances.ticks_behind()));
   report.has_failed = status.failure.has_value();
   if (group.id() != kHostListGroup && !report.details.held_level)
     report.details.held_level = group.replica().driver().options().lowest_hold();

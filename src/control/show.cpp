@@ -90,10 +90,17 @@ Table hosts_table(const ClusterView& view) {
 }
 
 Table moves_table(const ClusterView& view) {
-  Table table{{"group", "from", "to"}};
+  Table table{{"group", "from", "to", "seconds", "entries_left", "bytes_left", "last_error"}};
   if (!view.placement) return table;
-  for (const ClusterStatus::Move& move : view.placement->moves)
-    table.rows.push_back({word_for(move.group), view.name_of(move.from), view.name_of(move.to)});
+  for (const ClusterStatus::Move& move : view.placement->moves) {
+    table.rows.push_back({word_for(move.group),
+                          view.name_of(move.from),
+                          view.name_of(move.to),
+                          static_cast<std::uint64_t>(move.age / std::chrono::seconds(1)),
+                          move.entries_left,
+                          move.bytes_left,
+                          move.last_error ? move.last_error.message() : ""});
+  }
   return table;
 }
 

@@ -163,7 +163,7 @@ function show(status) {
   fill("waiting", status.waiting.slice(0, 2).map(text => element("div", "", `Placement: ${text}.`)));
   showHosts(status.hosts);
   fillTable("members", status.members, member => member.state);
-  fill("moves", status.moves.slice(0, 2 * ROWS).map(move => element("span", "", `group ${move.group}: ${move.from || "new"} \u2192 ${move.to}`)));
+  fill("moves", status.moves.slice(0, 2 * ROWS).map(move => element("span", "", `group ${move.group}: ${move.from || "new"} \u2192 ${move.to} (${move.seconds} s, ${move.bytes_left ? `${move.bytes_left} bytes` : `${move.entries_left} entries`} left)`)));
   byId("sharded").hidden = !status.hosts.length;
   drawMap();
   listGroups();

@@ -6,8 +6,8 @@ raftkit_layer(driver
           peers/contacts.cpp peers/outgoing.cpp peers/strangers.cpp
           repair/comparisons.cpp repair/digest_notes.cpp repair/entry_source.cpp repair/log_repair.cpp repair/repairs.cpp
           repair/replay.cpp repair/survey.cpp
-          reports/history_checks.cpp reports/member_report.cpp reports/payload_limits.cpp reports/probation.cpp
-          reports/report_exchange.cpp
+          reports/distances.cpp reports/history_checks.cpp reports/member_report.cpp reports/payload_limits.cpp
+          reports/probation.cpp reports/report_exchange.cpp
           requests/membership_requests.cpp requests/membership_upkeep.cpp requests/peer_urls.cpp requests/publication.cpp
           requests/replica_moves.cpp
   PUBLIC raftkit::core)

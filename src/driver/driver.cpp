@@ -183,6 +183,7 @@ void Driver::tick() {
   const bool is_stretched = state.leader && now_ % reports_.timeout_factor() != 0;
   if (state.role == Role::leader || (may_campaign && !is_stretched)) node_.tick();
   retention_.tick();
+  distances_.tick();
   // The quorum may need a follower that waits for this state. Nothing would come to be applied.
   const bool awaits_capture = is_capturing_ && leads() && status().commit < status().last;
   handover_.tick({.now = now_,
@@ -199,7 +200,7 @@ void Driver::tick() {
   for (const NodeId peer : snapshot_sends_.take_due(now_))
     node_.report_snapshot(peer, SnapshotOutcome::failed);
   const bool has_leader = soft_state().leader.has_value();
-  proposals_.tick(has_leader, term(), dispatched_.last.index);
+  proposals_.tick(has_leader);
   reads_.tick(has_leader);
   settle_transfers();
   membership_requests_.tick_resignations();
@@ -220,8 +221,17 @@ bool Driver::step(Envelope&& envelope) {
   const NodeId from = envelope.from;
   const auto stepped = node_.step(std::move(envelope));
   if (stepped) return true;
+  // The core believes no stranger that this log has lost entries. But a leader whose report agrees
+  // with this history has only joined after the copy to which this member has returned. (H3)
+  const bool is_later_member = is_heartbeat && stepped.error() == Errc::peer_not_found &&
+                               soft_state().leader == from && reports_.shares_history(from);
   // Anything else is noise: a message from a node that is no member, or one that came too late.
-  const Error& error = stepped.error();
+  const Error error =
+      is_later_member
+          ? Error(Errc::corrupt_data,
+                  "this member has acknowledged entries to the leader that its log lacks: they "
+                  "were lost, e.g. by restoring the data directory")
+          : stepped.error();
   if (error == Errc::corrupt_data && is_heartbeat) {
     // An append shows that other members have lost entries, and a heartbeat that this one has.
     stop_with_verdict(
@@ -555,7 +565,8 @@ void Driver::on_soft_state(const SoftState& state) {
   upkeep_.on_leader_changed();
   // An answer to an old round would come from a leader that is none any more, or never.
   reads_.restart_rounds();
-  proposals_.on_leader_changed();
+  proposals_.on_leader_changed(state.leader);
+  distances_.on_leader_changed();
   failover_.on_leader(state.leader);
   if (state.leader) seen_.uncounted_votes = 0;
   metrics_.set(GaugeMetric::has_leader, state.leader ? 1 : 0);
@@ -599,15 +610,6 @@ void Driver::on_committed(NodeId leader, StoreId store, EntryId entry) {
   heard_commit_ = std::max(heard_commit_, entry.index);
   noticed_commit_ = entry;
   node_.report_committed(entry);
-}
-
-/// A follower that waits for a snapshot gets no appends, and so no commit index. Only the receipt
-/// of its own command then shows that the leader's log is longer.
-Index Driver::due_index() const {
-  const Index committed = std::max(heard_commit_, dispatched().last.index);
-  if (leads()) return committed;
-  const Index last = status().last;
-  return proposals_.awaits_result_beyond(last) ? std::max(committed, last + 1) : committed;
 }
 
 bool Driver::has_callers() const {

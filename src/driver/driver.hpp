@@ -30,6 +30,7 @@
 #include "driver/repair/comparisons.hpp"
 #include "driver/repair/repairs.hpp"
 #include "driver/reports/data_loss.hpp"
+#include "driver/reports/distances.hpp"
 #include "driver/reports/history_checks.hpp"
 #include "driver/reports/payload_limits.hpp"
 #include "driver/reports/report_exchange.hpp"
@@ -75,6 +76,8 @@ class Driver final : public DriverState,
                     AppliedWaits::Handler handler,
                     detail::CallPtr call = {});
   void transfer_leadership(std::optional<NodeId> target, TransferHandler handler) override;
+  /// The same for the sake of balance, so only if LeaderHandover::is_good_successor().
+  void offer_leadership(NodeId target, TransferHandler handler);
   /// As Node::async_request_leadership().
   void request_leadership(TransferHandler handler);
   void set_priority(std::uint32_t priority) {
@@ -117,6 +120,9 @@ class Driver final : public DriverState,
   void applied(ApplyBatch batch, const Result<void>& outcome);
   void restored(const SnapshotMeta& snapshot, const Result<void>& outcome);
   void snapshot_saved(const SnapshotMeta& snapshot, const Result<void>& outcome);
+  void snapshot_advanced(NodeId peer, std::uint64_t bytes_left) {
+    snapshot_sends_.advanced(peer, now_, bytes_left);
+  }
   void snapshot_sent(NodeId peer, const Result<void>& outcome);
   void compacted(Index keep_from, const Result<void>& outcome);
 
@@ -144,7 +150,10 @@ class Driver final : public DriverState,
   [[nodiscard]] const PayloadLimits& payload_limits() const { return payload_limits_; }
   [[nodiscard]] const Probation& probation() const { return probation_; }
   [[nodiscard]] Failover& failover() { return failover_; }
+  [[nodiscard]] const Distances& distances() const { return distances_; }
+  [[nodiscard]] LeaderHandover& handover() { return handover_; }
   [[nodiscard]] const LeaderHandover& handover() const { return handover_; }
+  [[nodiscard]] const SnapshotSends& snapshot_sends() const { return snapshot_sends_; }
   [[nodiscard]] LogRetention& retention() { return retention_; }
   [[nodiscard]] const LogRetention& retention() const { return retention_; }
   [[nodiscard]] Repairs& repairs() { return repairs_; }
@@ -180,8 +189,6 @@ class Driver final : public DriverState,
 
   /// Returns the highest commit index that a leader has told, whose entry this log may lack.
   [[nodiscard]] Index heard_commit() const { return heard_commit_; }
-  /// Returns the index that this replica applies soon, unless it lags behind its group.
-  [[nodiscard]] Index due_index() const;
   /// As NodeStatus::differing_peers.
   [[nodiscard]] std::size_t differing_peers() const {
     return std::max<std::size_t>(reports_.differing_peers(),
@@ -331,7 +338,8 @@ class Driver final : public DriverState,
   std::vector<Transfer> transfers_;
   Publication publication_;
 
-  LeaderHandover handover_{options_, node_, ports_, contacts_.connected(), reports_};
+  Distances distances_{*this, reports_, ports_};
+  LeaderHandover handover_{options_, node_, ports_, contacts_.connected(), {reports_, distances_}};
   MembershipRequests membership_requests_{*this, {proposals_, handover_, reports_, *this, ports_}};
   MembershipUpkeep upkeep_{*this,
                            {node_, contacts_, proposals_, membership_requests_, reports_, ports_}};

@@ -22,6 +22,11 @@ void Driver::transfer_leadership(std::optional<NodeId> target, TransferHandler h
                         std::move(handler)});
 }
 
+void Driver::offer_leadership(NodeId target, TransferHandler handler) {
+  if (!handover_.is_good_successor(target)) return handler(Errc::transfer_aborted);
+  transfer_leadership(target, std::move(handler));
+}
+
 void Driver::request_leadership(TransferHandler handler) {
   const NodeId self = options_.raft.id;
   const auto leader = soft_state().leader;

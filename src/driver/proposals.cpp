@@ -122,6 +122,8 @@ void Proposals::place(EntryId first, std::vector<Queued> batch) {
       // The leader's answer came after the entry itself: committed, most likely, but the result is
       // gone.
       answer(queued.waiter, Errc::commit_unknown);
+    } else if (first.term < applied_term_) {
+      answer(queued.waiter, Errc::proposal_dropped);
     } else if (is_waiting) {
       queued.waiter.is_placed = true;
       placed_bytes_ += queued.waiter.bytes;
@@ -180,8 +182,7 @@ void Proposals::submit(RawNode& node, const std::set<NodeId>& connected) {
         bytes += size_of(queued.proposal);
       forwarded_bytes_ += bytes;
       is_barred_ = batch.front().waiter.bars_others = batch.front().terms.is_barrier;
-      const std::uint64_t arrives_at = now_ + forwarded_bytes_ / kThinLinkBytesPerTick;
-      forwarded_.emplace(next_sequence_++, Forwarded{*leader, std::move(batch), bytes, arrives_at});
+      forwarded_.emplace(next_sequence_++, Forwarded{*leader, std::move(batch), bytes});
     }
   }
 }
@@ -216,6 +217,17 @@ void Proposals::on_response(const ProposeResponse& response) {
     if (now_ < refused_until_) return;
     refused_until_ = now_ + pause_;
     pause_ = std::min(2 * pause_, kLongestPause);
+  }
+}
+
+void Proposals::on_leader_changed(std::optional<NodeId> leader) {
+  refused_until_ = 0;
+  pause_ = 1;
+  for (auto& [sequence, forwarded] : forwarded_) {
+    if (leader.value_or(forwarded.leader) == forwarded.leader) continue;
+    for (Queued& queued : forwarded.batch) {
+      if (queued.terms.is_repeatable) answer(queued.waiter, Errc::commit_unknown);
+    }
   }
 }
 
@@ -254,6 +266,13 @@ void Proposals::on_applied(const ApplyBatch& batch) {
       answer(placed.mapped().waiter, Errc::proposal_dropped);
     }
   }
+  // In an idle group, the new leader's log would never reach the places of its predecessor's.
+  if (std::exchange(applied_term_, batch.last.term) == batch.last.term) return;
+  erase_over(placed_, [this](auto& item) {
+    if (item.second.term >= applied_term_) return false;
+    answer(item.second.waiter, Errc::proposal_dropped);
+    return true;
+  });
 }
 
 void Proposals::on_skipped(Index to) {
@@ -264,7 +283,7 @@ void Proposals::on_skipped(Index to) {
   }
 }
 
-void Proposals::tick(bool has_leader, Term term, Index committed) {
+void Proposals::tick(bool has_leader) {
   ++now_;
   const auto expire = [&](Queued& queued) {
     const bool is_abandoned = queued.terms.call != nullptr && queued.terms.call->has_ended();
@@ -281,11 +300,8 @@ void Proposals::tick(bool has_leader, Term term, Index committed) {
     bool is_over = true;
     for (Queued& queued : item.second.batch) {
       const Waiter& waiter = queued.waiter;
-      // A full queue of the transport drops the batch or its receipt, and keeps the connection.
-      const std::uint32_t receipt = queued.terms.receipt_ticks;
-      const bool is_lost = receipt > 0 && now_ > item.second.arrives_at + receipt;
-      if (is_lost || now_ >= std::max(waiter.deadline,
-                                      std::min(waiter.deadline + travel, waiter.patient_until)))
+      if (now_ >=
+          std::max(waiter.deadline, std::min(waiter.deadline + travel, waiter.patient_until)))
         answer(queued.waiter, Errc::commit_unknown);
       if (queued.waiter.handler) is_over = false;
     }
@@ -294,8 +310,7 @@ void Proposals::tick(bool has_leader, Term term, Index committed) {
   });
   erase_over(placed_, [&](auto& item) {
     const Waiter& waiter = item.second.waiter;
-    const bool is_on_its_way = item.second.term == term && item.first > committed;
-    if (waiter.deadline > now_ || (is_on_its_way && waiter.patient_until > now_)) return false;
+    if (now_ < std::max(waiter.deadline, waiter.patient_until)) return false;
     answer(item.second.waiter, Errc::commit_unknown);
     return true;
   });

@@ -36,12 +36,12 @@ struct ProposalTerms {
   std::optional<Term> only_in = {};
   std::uint32_t version = 0;  ///< the level that the group must have
   detail::CallPtr call = {};  ///< if set, it must not have been interrupted
-  /// For a caller that would repeat the proposal after a timeout. For so long, the proposal does
-  /// not time out while it is on its way, because a copy could only queue up behind it.
+  /// For so long, the proposal does not time out once it is in a leader's log, because a copy could
+  /// only queue up behind it.
   std::uint32_t patience_ticks = 0;
-  /// For a caller that can repeat the proposal elsewhere. If this is not 0, the proposal ends with
-  /// `commit_unknown` when a leader has not acknowledged its receipt for so long.
-  std::uint32_t receipt_ticks = 0;
+  /// A copy would do no harm. The proposal then ends with `commit_unknown` when another member
+  /// leads before the leader has acknowledged its receipt.
+  bool is_repeatable = false;
   /// For a change of the membership. Once it is forwarded, nothing else is until it is answered.
   bool is_barrier = false;
 };
@@ -89,10 +89,7 @@ class Proposals {
   /// A leader's answer to a forwarded batch.
   void on_response(const ProposeResponse& response);
   /// What the old leader refused may be offered to this one.
-  void on_leader_changed() {
-    refused_until_ = 0;
-    pause_ = 1;
-  }
+  void on_leader_changed(std::optional<NodeId> leader);
   /// What was forwarded to this node and not answered may or may not have arrived.
   void on_disconnected(NodeId leader);
 
@@ -102,8 +99,8 @@ class Proposals {
   void on_skipped(Index to);
 
   /// One tick passed: answers those whose time is up. `has_leader` tells why the queued ones
-  /// waited, and `term` and `committed` whether the placed ones are still on their way.
-  void tick(bool has_leader, Term term, Index committed);
+  /// waited.
+  void tick(bool has_leader);
 
   /// Answers those that nobody has appended or passed on.
   void refuse_queued(Errc reason);
@@ -116,9 +113,6 @@ class Proposals {
   [[nodiscard]] bool has_commands_under_way(bool has_leader) const;
   [[nodiscard]] bool awaits_result_up_to(Index last) const {
     return !placed_.empty() && placed_.begin()->first <= last;
-  }
-  [[nodiscard]] bool awaits_result_beyond(Index last) const {
-    return !placed_.empty() && placed_.rbegin()->first > last;
   }
   /// Returns the memory of the pending proposals, and of the entries that they have yet to become.
   /// Without the latter, a burst that was admitted would double its size when it is appended.
@@ -148,7 +142,6 @@ class Proposals {
     NodeId leader;
     std::vector<Queued> batch;
     std::size_t bytes = 0;
-    std::uint64_t arrives_at = 0;  // on a thin link, behind the earlier batches
   };
   static constexpr std::size_t kThinLinkBytesPerTick = 16 << 10;
   static constexpr std::size_t kMaxForwardedBytes = std::size_t{8} << 20;
@@ -185,7 +178,8 @@ class Proposals {
   std::uint64_t refused_until_ = 0;          // by the leader
   std::uint64_t pause_ = 1;                  // after its next refusal, in ticks
   std::multimap<Index, Placed> placed_;
-  Index settled_;  // whatever was placed up to here has been answered
+  Index settled_;      // whatever was placed up to here has been answered
+  Term applied_term_;  // No later entry can have an earlier term.
 };
 
 }  // namespace raftkit::driver

@@ -27,7 +27,14 @@ class SnapshotSends {
   [[nodiscard]] bool begin(NodeId peer) {
     Send& send = sends_[peer];
     if (send.is_running || send.paused_until) return false;
+    send.advanced_at.reset();
     return send.is_running = true;
+  }
+
+  void advanced(NodeId peer, std::uint64_t now, std::uint64_t bytes_left) {
+    if (!is_running(peer)) return;
+    sends_.at(peer).advanced_at = now;
+    sends_.at(peer).bytes_left = bytes_left;
   }
 
   void succeeded(NodeId peer) { sends_.erase(peer); }
@@ -56,6 +63,16 @@ class SnapshotSends {
   [[nodiscard]] bool is_running(NodeId peer) const {
     const auto at = sends_.find(peer);
     return at != sends_.end() && at->second.is_running;
+  }
+
+  /// Returns whether a transfer waits for its turn, or has sent bytes within `ticks`.
+  [[nodiscard]] bool is_on_its_way(NodeId peer, std::uint64_t now, std::uint64_t ticks) const {
+    return is_running(peer) && now <= sends_.at(peer).advanced_at.value_or(now) + ticks;
+  }
+
+  /// Returns 0 unless a transfer has begun whose size is known.
+  [[nodiscard]] std::uint64_t bytes_left(NodeId peer) const {
+    return is_running(peer) && sends_.at(peer).advanced_at ? sends_.at(peer).bytes_left : 0;
   }
 
   /// During the pause after the third failure in a row, or a later one, returns its error.
@@ -88,7 +105,9 @@ class SnapshotSends {
     bool is_running = false;
     std::uint32_t failures = 0;
     Errc error = {};                            // of the last failure
-    std::optional<std::uint64_t> paused_until;  // in ticks
+    std::optional<std::uint64_t> paused_until;  // in ticks, as is the next one
+    std::optional<std::uint64_t> advanced_at;
+    std::uint64_t bytes_left = 0;
   };
   static constexpr std::uint32_t kMaxDoublings = 5;
 

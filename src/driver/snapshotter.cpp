@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 namespace raftkit::driver {
 
@@ -11,9 +12,10 @@ void Snapshotter::on_dispatched(Index index, std::size_t bytes) {
   bytes_ += bytes;
   // One mark beyond the retained bytes is enough to know where they begin.
   constexpr std::size_t most_marks = 65'536;
-  const std::uint64_t needed = std::max(most_bytes(kTransferFactor), worth_bytes_);
   const std::uint64_t covered =
-      std::max(limits_.retained_bytes, std::min(needed, most_marks * kMarkEvery));
+      std::max({limits_.retained_bytes,
+                std::min(most_bytes(kTransferFactor), most_marks * kMarkEvery),
+                worth_bytes_});
   while (marks_.size() > 1 && bytes_ - std::next(marks_.begin())->bytes >= covered)
     marks_.pop_front();
 }
@@ -23,6 +25,12 @@ Index Snapshotter::begin_of_newest(std::uint64_t bytes) const {
     return bytes_ - mark.bytes >= bytes;
   });
   return found == marks_.rend() ? Index{0} : found->index;
+}
+
+void Snapshotter::set_sizes(std::uint64_t room_bytes, std::uint64_t state_bytes) {
+  room_bytes_ = room_bytes;
+  const std::uint64_t worth = std::min(room_bytes, state_bytes);
+  worth_bytes_ = worth > limits_.retained_bytes ? worth : 0;
 }
 
 std::optional<Index> Snapshotter::oldest_worth_keeping() const {
@@ -77,13 +85,9 @@ std::vector<NodeId> Snapshotter::catching_up() const {
 
 void Snapshotter::follow(NodeId peer, Index match, bool is_connected) {
   Transfer& transfer = transfers_.at(peer);
-  if (match > transfer.held) {
-    transfer.held = match;
-    transfer.idle_cuts = 0;
-    return;
-  }
-  transfer.idle_cuts += is_connected ? 1 : kMostIdleCuts / 2;
-  if (transfer.idle_cuts >= kMostIdleCuts) forget(peer);
+  const bool is_idle = match <= transfer.held && !is_connected;
+  transfer.held = std::max(transfer.held, match);
+  if (std::exchange(transfer.was_idle, is_idle) && is_idle) forget(peer);
 }
 
 Index Snapshotter::keep_from(Index snapshot, Index cut) const {
@@ -99,8 +103,8 @@ Index Snapshotter::keep_from(Index snapshot, Index cut) const {
                              : before(snapshot + 1, kUnknownFactor * limits_.retained_entries);
   Index keep = std::min(before(snapshot + 1, limits_.retained_entries), by_bytes);
   keep = std::max({keep, cut, begin_of_newest(most_bytes(1))});
-  const Index bound = std::max(before(snapshot + 1, limits_.transfer_retained_entries),
-                               begin_of_newest(most_bytes(kTransferFactor)));
+  const Index bound =
+      begin_of_newest(std::min(room_bytes_, std::max(most_bytes(kTransferFactor), worth_bytes_)));
   for (const auto& [peer, transfer] : transfers_)
     keep = std::min(keep, std::max(transfer.held + 1, bound));
   return std::min(keep, snapshot + 1);

@@ -33,8 +33,6 @@ class Snapshotter {
     /// Or this many bytes, whichever keeps more. While their sizes are not known, as after a start:
     /// kUnknownFactor times as many entries.
     std::uint64_t retained_bytes = 0;
-    /// How far a transfer may hold back compaction, until its follower has caught up.
-    std::uint64_t transfer_retained_entries = 0;
     /// Limits what `retained_entries` keeps. A transfer may keep kTransferFactor times as much.
     std::uint64_t max_retained_bytes = std::uint64_t{128} << 20;
   };
@@ -68,9 +66,10 @@ class Snapshotter {
   /// `cut`.
   [[nodiscard]] Index keep_from(Index snapshot, Index cut = {}) const;
 
-  /// Up to this much log is cheaper for a voter than a snapshot, and fits on the disk. A small
-  /// state is cheap to send, so the options alone decide about its log.
-  void set_worth(std::uint64_t bytes) { worth_bytes_ = bytes > limits_.retained_bytes ? bytes : 0; }
+  /// The log may take `room_bytes` of the disk. Up to `state_bytes` of it are cheaper for a voter
+  /// than a snapshot. A small state is cheap to send, so the options alone decide about its log.
+  void set_sizes(std::uint64_t room_bytes, std::uint64_t state_bytes);
+  [[nodiscard]] bool has_transfers() const { return !transfers_.empty(); }
   /// Returns the first entry from which on the log is known to be within that size.
   [[nodiscard]] std::optional<Index> oldest_worth_keeping() const;
 
@@ -80,8 +79,8 @@ class Snapshotter {
   void transfer_ended(NodeId peer);
   /// Those to which a transfer has ended, and that have not caught up yet.
   [[nodiscard]] std::vector<NodeId> catching_up() const;
-  /// Before the log is cut: how far such a one has got. One that does not get further is given up
-  /// after kMostIdleCuts cuts, and sooner if it is not there.
+  /// Before the log is cut: how far such a one has got. If it is not connected, it is given up at
+  /// the second cut without an advance.
   void follow(NodeId peer, Index match, bool is_connected);
   /// It has caught up, or is no follower any more.
   void forget(NodeId peer) { transfers_.erase(peer); }
@@ -92,7 +91,7 @@ class Snapshotter {
   struct Transfer {
     Index held;  // what follows it is kept
     bool has_ended = false;
-    std::uint32_t idle_cuts = 0;
+    bool was_idle = false;
   };
   struct Mark {
     Index index;
@@ -100,7 +99,6 @@ class Snapshotter {
   };
   static constexpr std::uint64_t kMarkEvery = std::uint64_t{1} << 20;
   static constexpr std::uint64_t kUnknownFactor = 20;
-  static constexpr std::uint32_t kMostIdleCuts = 10;
 
   /// Returns where the newest `bytes` of the log begin, or 0 if the marks do not reach that far.
   [[nodiscard]] Index begin_of_newest(std::uint64_t bytes) const;
@@ -114,6 +112,7 @@ class Snapshotter {
   bool is_awaited_ = false;
   std::uint64_t bytes_ = 0;  // handed to the state machine since the start
   std::uint64_t bytes_at_attempt_ = 0;
+  std::uint64_t room_bytes_ = std::numeric_limits<std::uint64_t>::max();
   std::uint64_t worth_bytes_ = 0;
   std::list<Mark> marks_;  // about one per MiB, covering all that may be retained
   std::map<NodeId, Transfer> transfers_;

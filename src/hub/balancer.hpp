@@ -1,7 +1,6 @@
-// How the leadership of a group moves to the preferred host, and away from a failing disk.
+// The member that should lead a group, by the ranks and the disks of the hosts.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 
 #include "hub/context.hpp"
@@ -10,7 +9,8 @@ namespace raftkit::hub {
 
 class HostedReplica;
 
-/// One replica's part in what Leaders describes. Owner: replica.
+/// One replica's part in what Leaders describes. It only names successors to
+/// driver::LeaderHandover. Owner: replica.
 class Balancer {
  public:
   Balancer(Context& context, HostedReplica& replica) : context_(context), replica_(replica) {}
@@ -32,17 +32,12 @@ class Balancer {
   [[nodiscard]] bool outranks_leader() const;
   [[nodiscard]] bool is_long_heard(NodeId member) const;
   void note_rank();
-  void hand_over(NodeId target, std::uint32_t pause_timeouts);
 
   Context& context_;
   HostedReplica& replica_;
   NodeId leader_;  // This and the members are as of the last review().
   MembershipPtr members_;
   bool is_claimant_ = false;
-  Index claim_goal_;  // what was committed at the last look
-  std::uint64_t next_hand_over_ = 0;
-  std::uint64_t slow_handovers_ = 0;  // as of the last review()
-  std::uint64_t next_claim_ = 0;      // in the host's ticks, which also pass while the group sleeps
 };
 
 }  // namespace raftkit::hub

@@ -42,9 +42,12 @@ class HostedReplica final : public Replica {
   [[nodiscard]] Balancer& balancer() { return balancer_; }
   [[nodiscard]] bool is_available(NodeId member) const;
   [[nodiscard]] bool has_quorum(Self self) const;
-  /// Returns whether the member, which may be this one, can store and apply entries now. The
-  /// router, the placement and the status all judge a replica by this.
+  /// Returns whether neither the member, which may be this one, nor its host has a fault.
   [[nodiscard]] bool works(NodeId member) const;
+  /// As driver::Distances::is_current(), with the faults of the host.
+  [[nodiscard]] bool is_current(NodeId member) const {
+    return works(member) && driver_->distances().is_near(member);
+  }
   /// Returns whether the available voters are a quorum only with one whose disk is full.
   [[nodiscard]] bool needs_full_voter() const;
   /// Checks that a member can be added on `host`. Errors: already_exists · not_supported.

@@ -105,7 +105,10 @@ bool SleepPolicy::are_followers_settled(const RaftStatus& status) const {
     if (!is_newcomer && context_.links.cannot_write(host)) return true;
     if (replica_.is_available(follower.node)) {
       const bool awaits_promotion = follower.learner && driver().options().promote_learners;
-      return follower.match == status.last && !awaits_promotion;
+      // The leader's verdict lasts for the whole sleep.
+      const bool seems_behind = driver().reports().health_of(follower.node).works() &&
+                                !driver().distances().is_near(follower.node);
+      return follower.match == status.last && !awaits_promotion && !seems_behind;
     }
     return !is_newcomer || !context_.links.is_heard(host);
   });

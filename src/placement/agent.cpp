@@ -32,7 +32,9 @@ std::function<void(error_code)> Agent::begin(const Order& order) {
   return [this, call, order](error_code failed) {
     if (!call->finish()) return;
     working_.at(order.group).ends_at = site_.now() + (failed ? 3 * site_.timeout_ticks() : 0);
+    if (!failed) move_errors_.erase(order.group);
     if (!failed || site_.is_stopping()) return;
+    if (order.kind == Order::Kind::move) move_errors_[order.group] = driver::code_of(failed);
     site_.log().log(LogLevel::info,
                     "placement_step_failed",
                     "a step of the placement has failed, and is planned again",
@@ -74,7 +76,7 @@ void Agent::change(runtime::Group& group, const Order& order) {
   if (member == nullptr) return done(Errc::peer_not_found);
   if (order.kind == Order::Kind::lead) {
     return group.ask([to = member->id, done = std::move(done)](driver::Driver& own) mutable {
-      own.transfer_leadership(to, std::move(done));
+      own.offer_leadership(to, std::move(done));
     });
   }
   if (order.kind != Order::Kind::remove) return done(Errc::not_supported);
@@ -121,6 +123,7 @@ HostReport Agent::make_report() {
   std::erase_if(working_, [this](const auto& each) {
     return each.second.ends_at && *each.second.ends_at <= site_.now();
   });
+  std::erase_if(move_errors_, [&](const auto& each) { return !report.led.contains(each.first); });
   for (const auto& [group, work] : working_)
     report.working.push_back(work.order);
   return report;
@@ -130,26 +133,44 @@ LedGroup Agent::describe(hub::HostedReplica& leader, HostReport& report) const {
   const driver::Driver& own = leader.driver();
   const Membership& members = *own.membership();
   LedGroup led{own.term(), own.members_since(), members.is_joint(), {}, history_of(own)};
+  if (const auto failed = move_errors_.find(leader.group()); failed != move_errors_.end())
+    led.move_error = failed->second;
   for (const Member& member : members.members) {
     const NodeId host = member.host_id();
     if (!site_.list().hosts.contains(host))
       report.unlisted[host] = {.id = host, .peer_urls = member.peer_urls};
-    const driver::MemberHealth health = own.reports().health_of(member.id);
-    const bool is_there = member.id == leader.member() || leader.is_available(member.id);
-    const bool is_full = site_.links().cannot_write(host);
-    SeenMember& seen =
-        led.members.emplace_back(SeenMember{host, members.is_voter(member.id), member.is_witness});
-    seen.has_run = member.store != StoreId{0};
-    seen.works = seen.has_run && leader.works(member.id);
-    seen.is_broken = !is_there || health.is_hopeless() || health.error == Errc::history_mismatch ||
-                     (!seen.is_voter && (is_full || health.error == Errc::out_of_space));
-    for (const Member& source : members.members) {
-      if (!seen.is_voter &&
-          driver::ReplicaMoves::is_successor(members, member.id, source.host_id()))
-        seen.replaces = source.host_id();
-    }
+    led.members.push_back(describe(leader, member, led.move_error != Errc{}));
   }
   return led;
+}
+
+SeenMember Agent::describe(const hub::HostedReplica& leader,
+                           const Member& member,
+                           bool has_failed_attempt) const {
+  const driver::Driver& own = leader.driver();
+  const Membership& members = *own.membership();
+  const driver::MemberHealth health = own.reports().health_of(member.id);
+  const bool is_there = member.id == leader.member() || leader.is_available(member.id);
+  const bool is_full =
+      site_.links().cannot_write(member.host_id()) || health.error == Errc::out_of_space;
+  SeenMember seen{member.host_id(), members.is_voter(member.id), member.is_witness};
+  seen.has_run = member.store != StoreId{0};
+  seen.lags = !seen.has_run || !own.distances().is_near(member.id);
+  // A learner that is near has nothing left to catch up on, so only its promotion is progress.
+  seen.works = leader.works(member.id) && (seen.lags ? own.distances().makes_progress(member.id)
+                                                     : seen.is_voter || !has_failed_attempt);
+  seen.is_broken = !is_there || health.is_hopeless() || health.error == Errc::history_mismatch ||
+                   (!seen.is_voter && is_full);
+  seen.is_poor_successor = !own.handover().is_good_successor(member.id);
+  if (seen.is_voter) return seen;
+  seen.gap = {own.applied_index() - std::min(own.applied_index(), health.applied),
+              own.snapshot_sends().bytes_left(member.id),
+              is_there || health.error != Errc{} ? health.error : Errc::peer_unreachable};
+  for (const Member& source : members.members) {
+    if (driver::ReplicaMoves::is_successor(members, member.id, source.host_id()))
+      seen.replaces = source.host_id();
+  }
+  return seen;
 }
 
 }  // namespace raftkit::placement

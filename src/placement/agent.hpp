@@ -26,10 +26,14 @@ class Agent {
   void found(const Order& order);
   void change(runtime::Group& group, const Order& order);
   [[nodiscard]] LedGroup describe(hub::HostedReplica& leader, HostReport& report) const;
+  [[nodiscard]] SeenMember describe(const hub::HostedReplica& leader,
+                                    const Member& member,
+                                    bool has_failed_attempt) const;
 
   Site& site_;
   const DiskWatch& disk_;
   std::map<GroupId, Work> working_;
+  std::map<GroupId, Errc> move_errors_;  // as LedGroup::move_error
 };
 
 }  // namespace raftkit::placement

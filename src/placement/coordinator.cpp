@@ -89,9 +89,9 @@ void Coordinator::decide() {
       site_.now() < own->second.missed_at + site_.rules().steady_ticks / 2)
     cautious.emplace(site_.rules()).max_moves = 0;
   Plan next = make_plan(*planned_for_, survey_, cautious ? *cautious : site_.rules());
-  for (const auto& [group, host] : next.failed_targets)
-    survey_.hosts.at(host).failed_at[group] = site_.now();
   survey_.note_moves(next.overview.moves);
+  for (const auto& [group, host] : next.failed_targets)
+    survey_.note_called_off(group, host);
   if (next.needs_origin) next.change.origin = new_origin_;
   log_news(next);
   plan_ = std::move(next);

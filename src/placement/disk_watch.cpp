@@ -66,6 +66,7 @@ DiskUse DiskWatch::use_of(const std::vector<GroupId>& stored) const {
   DiskUse use{space_.free_bytes,
               bytes_to_keep(space_, mean * stored.size() + site_.log_bytes(), limit),
               bytes_to_keep(space_, std::numeric_limits<std::uint64_t>::max(), limit)};
+  use.set_aside_bytes = space_.set_aside_bytes;
   for (const GroupId group : stored)
     use.sizes.push_back(sizes_.contains(group) ? sizes_.at(group) : mean);
   return use;

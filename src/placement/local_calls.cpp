@@ -28,8 +28,11 @@ LocalCalls::Done replying(runtime::HostRequests::Reply reply) {
 /// a copy that was given back must not touch any more. Owner: the engine's strand.
 class LocalCalls::Held final : public detail::Call {
  public:
+  /// A replica that has just started learns only from its first leader that it is far behind.
   [[nodiscard]] bool begin() override {
-    return is_begun_ = done && (caller == nullptr || caller->begin());
+    const driver::Driver& own = replica->driver();
+    return is_begun_ = done && own.distances().is_near(replica->member()) &&
+                       (caller == nullptr || caller->begin());
   }
   void take_back() override {
     is_begun_ = false;
@@ -46,16 +49,14 @@ class LocalCalls::Held final : public detail::Call {
     if (is_query || (is_begun_ && is_plain)) return;
     done({is_begun_ ? Errc::commit_unknown : Errc::proposal_dropped});
   }
+  [[nodiscard]] bool may_be_in_log() const { return is_begun_ && !is_query; }
 
   GroupId id;
   std::weak_ptr<runtime::Group> group;
-  Demand demand = Demand::any;
-  std::uint64_t since = 0;
+  const hub::Replica* replica = nullptr;  // only for the calls of its own driver
   Done done;
   detail::CallPtr caller;
   std::weak_ptr<runtime::StateRead> read;
-  Index goal;  // what the group had committed when the replica last had kept up
-  std::uint64_t goal_since = 0;
   bool is_query = false;
   bool is_plain = false;
   bool was_refused = false;
@@ -73,13 +74,12 @@ void LocalCalls::serve() {
       const auto group = site_.running(call->group);
       if (group != nullptr && call->history.supersedes(history_of(group->replica().driver())))
         return replying(std::move(reply))({Errc::no_leader});
-      const Address to{call->group, call->demand};
       if (topic == runtime::Topic::query)
-        return query(to, call->payload, replying(std::move(reply)));
+        return query(call->group, call->payload, replying(std::move(reply)));
       const auto inner = decode_session_request(call->payload);
       if (!inner) return reply(inner.error());
       const std::chrono::milliseconds patience(call->patience_milliseconds);
-      propose(to, inner->request, {.patience = patience}, replying(std::move(reply)));
+      propose(call->group, inner->request, {.patience = patience}, replying(std::move(reply)));
     });
   }
   site_.requests().serve(runtime::Topic::leader, [this](NodeId, const Bytes& request, Reply reply) {
@@ -92,68 +92,47 @@ void LocalCalls::serve() {
 
 /// A replica that is cut off, or has missed its removal, would keep the caller waiting in vain. A
 /// leader that does not work hands over if it can, so while it leads, no replica is better.
-std::shared_ptr<runtime::Group> LocalCalls::usable(const Address& to) const {
-  auto group = site_.is_informed() ? site_.running(to.group) : nullptr;
+std::shared_ptr<runtime::Group> LocalCalls::usable(GroupId id) const {
+  auto group = site_.is_informed() ? site_.running(id) : nullptr;
   const hub::HostedReplica* replica = group == nullptr ? nullptr : group->replica().hosted();
   if (replica == nullptr) return nullptr;
   const driver::Driver& own = replica->driver();
   const bool serves = !own.is_witness() && own.is_sound() && !own.probation().verdict() &&
                       own.membership()->is_voter(replica->member()) &&
                       replica->has_quorum(hub::HostedReplica::Self::included);
-  const bool works = replica->works(replica->member());
-  const bool suits = to.demand == Demand::prompt
-                         ? works && own.handover().longest_wait() <= site_.timeout_ticks()
-                         : works || own.leads();
-  return serves && suits ? group : nullptr;
+  return serves && (own.leads() || replica->is_current(replica->member())) ? group : nullptr;
 }
 
 Outcome LocalCalls::refusal_of(GroupId id) const {
   const auto group = site_.running(id);
-  return {group != nullptr && group->replica().driver().lacks_room() ? Errc::out_of_space
-                                                                     : Errc::no_leader};
+  const bool is_full = group != nullptr && group->replica().driver().lacks_room();
+  return {.error = is_full ? Errc::out_of_space : Errc::no_leader, .leader = leader_of(id)};
 }
 
-std::shared_ptr<LocalCalls::Held> LocalCalls::hold(runtime::Group& group,
-                                                   Demand demand,
-                                                   Done done) {
+std::shared_ptr<LocalCalls::Held> LocalCalls::hold(runtime::Group& group, Done done) {
   while (!held_.empty() && held_.front().expired())
     held_.pop_front();
   auto call = std::make_shared<Held>();
   call->id = group.id();
   call->group = group.weak_from_this();
-  call->demand = demand;
-  call->since = site_.now();
+  call->replica = &group.replica();
   call->done = std::move(done);
   held_.push_back(call);
   return call;
 }
 
-bool LocalCalls::should_give_back(Held& call) const {
-  constexpr std::uint64_t timeouts_per_election = 3;
-  const auto group = call.group.lock();
-  if (group == nullptr) return false;
-  const driver::Driver& own = group->replica().driver();
-  if (own.applied_index() >= call.goal) {
-    call.goal = own.due_index();
-    call.goal_since = site_.now();
-  }
-  // A leader that is short of room takes its own callers' commands first.
-  const bool lags =
-      site_.now() - call.goal_since >= site_.timeout_ticks() || (call.was_refused && !own.leads());
-  const std::uint64_t waited = site_.now() - call.since;
-  if (waited <= site_.timeout_ticks() || own.membership()->members.size() == 1) return false;
-  // A replica that stops still finishes what it has, and a repetition could not return to it.
-  if (!own.takes_requests()) return own.handover().is_stalled() && call.demand == Demand::prompt;
-  return usable({group->id(), call.demand}) == nullptr || (call.demand == Demand::prompt && lags) ||
-         (!own.soft_state().leader && waited > timeouts_per_election * site_.timeout_ticks());
-}
-
 void LocalCalls::tick() {
   for (const std::weak_ptr<Held>& each : std::exchange(held_, {})) {
     const auto call = each.lock();
-    if (call == nullptr || !call->done) continue;
+    const auto group = call == nullptr || !call->done ? nullptr : call->group.lock();
+    if (group == nullptr) continue;
     held_.push_back(call);
-    if (should_give_back(*call)) call->give_back();
+    const driver::Driver& own = group->replica().driver();
+    // A replica that stops still finishes what it has, and a repetition could not return to it.
+    const bool is_bound = call->may_be_in_log() || !own.takes_requests();
+    // A leader that is short of room takes its own callers' commands first.
+    const bool is_unwanted = (call->was_refused && !own.leads()) || usable(call->id) == nullptr;
+    if (is_bound ? own.distances().stands_still() : is_unwanted) call->give_back();
   }
 }
 
@@ -167,12 +146,11 @@ NodeId LocalCalls::leader_of(GroupId id) const {
   return leader == nullptr ? NodeId() : leader->host_id();
 }
 
-void LocalCalls::propose(const Address& to,
+void LocalCalls::propose(GroupId id,
                          const SessionRequest& request,
                          const runtime::SessionRoute::Terms& terms,
                          Done done) {
-  const GroupId id = to.group;
-  const auto group = usable(to);
+  const auto group = usable(id);
   if (group == nullptr) return done(refusal_of(id));
   const auto clock = group->state_machine().clock_of_sessions();
   const auto* numbered = std::get_if<SessionCommand>(&request);
@@ -189,16 +167,11 @@ void LocalCalls::propose(const Address& to,
   auto command = is_plain ? Bytes::copy_of(numbered->command.view())
                           : encode_session_request(request, clock->now());
   if (!command) return done({driver::code_of(command.error())});
-  auto call = hold(*group, to.demand, std::move(done));
+  auto call = hold(*group, std::move(done));
   call->caller = terms.call;
   call->is_plain = is_plain;
-  // A session can repeat a command whose receipt was dropped, also if no other replica is better.
-  const int timeouts = to.demand == Demand::prompt ? 1 : 2;
-  driver::ProposalTerms given{{},
-                              terms.version.value_or(0),
-                              call,
-                              group->ticks_in(terms.patience),
-                              is_plain ? 0 : group->ticks_in(timeouts * site_.election_timeout())};
+  driver::ProposalTerms given{
+      {}, terms.version.value_or(0), call, group->ticks_in(terms.patience), !is_plain};
   if (terms.version || !group->has_versions())
     return group->propose_on(std::move(given), *std::move(command), answering(std::move(call)));
   // CommandVersions::of is the application's code, which the protocol's thread does not run.
@@ -231,11 +204,10 @@ driver::ProposeHandler LocalCalls::answering(std::shared_ptr<Held> call) {
   };
 }
 
-void LocalCalls::query(const Address& to, const Bytes& query, Done done) {
-  const GroupId id = to.group;
-  const auto group = usable(to);
+void LocalCalls::query(GroupId id, const Bytes& query, Done done) {
+  const auto group = usable(id);
   if (group == nullptr) return done(refusal_of(id));
-  const auto call = hold(*group, to.demand, std::move(done));
+  const auto call = hold(*group, std::move(done));
   const auto outcome = std::make_shared<Outcome>();
   const auto answer = std::make_shared<detail::Completion<error_code>>(
       site_.back_in_strand<error_code>([this, id, outcome, call](error_code failed) {

@@ -13,40 +13,35 @@ namespace raftkit::placement {
 /// proposed as they are, and not repeated if they may have been applied.
 inline constexpr SessionId kNoSession{~std::uint64_t{0}};
 
-/// A replica refuses a call that it cannot answer, and gives one back that it has held for an
-/// election timeout when it no longer can. The router then asks another. Owner: the engine's
-/// strand.
+/// A replica takes calls while it is current or leads, and otherwise gives back those that it has
+/// not begun. It gives back a command that may be in the log only if it stands still. The router
+/// then asks another replica. Owner: the engine's strand.
 class LocalCalls {
  public:
   using Done = base::UniqueFunction<void(Outcome)>;
-  struct Address {
-    GroupId group;
-    Demand demand = Demand::any;
-  };
 
   explicit LocalCalls(Site& site) : site_(site) {}
 
   /// Answers the calls of other hosts from now on.
   void serve();
-  /// Returns the group's replica if it can take such a call now, and otherwise null.
-  [[nodiscard]] std::shared_ptr<runtime::Group> usable(const Address& to) const;
+  /// Returns the group's replica if it takes calls now, and otherwise null.
+  [[nodiscard]] std::shared_ptr<runtime::Group> usable(GroupId id) const;
   /// Returns the host that the group's replica here follows, or 0.
   [[nodiscard]] NodeId leader_of(GroupId id) const;
   /// The result is an encoded SessionAnswer.
-  void propose(const Address& to,
+  void propose(GroupId id,
                const SessionRequest& request,
                const runtime::SessionRoute::Terms& terms,
                Done done);
-  void query(const Address& to, const Bytes& query, Done done);
+  void query(GroupId id, const Bytes& query, Done done);
   void tick();
 
  private:
   class Held;
 
   [[nodiscard]] Outcome refusal_of(GroupId id) const;
-  [[nodiscard]] std::shared_ptr<Held> hold(runtime::Group& group, Demand demand, Done done);
+  [[nodiscard]] std::shared_ptr<Held> hold(runtime::Group& group, Done done);
   [[nodiscard]] driver::ProposeHandler answering(std::shared_ptr<Held> call);
-  [[nodiscard]] bool should_give_back(Held& call) const;
 
   Site& site_;
   std::deque<std::weak_ptr<Held>> held_;  // The replicas bound their number.

@@ -21,15 +21,29 @@ struct Order {
   }
 };
 
+/// What separates a member from its leader.
+struct Gap {
+  std::uint64_t entries = 0;
+  std::uint64_t snapshot_bytes = 0;
+  Errc error = {};
+
+  static auto fields(auto& self) { return std::tie(self.entries, self.snapshot_bytes, self.error); }
+};
+
 /// A member, as its leader sees it.
 struct SeenMember {
   NodeId host;
   bool is_voter = false;
   bool is_witness = false;
-  bool works = false;
+  bool works = false;      ///< It has no fault, and is current or makes progress.
   bool is_broken = false;  ///< It is gone or has failed, and is not merely slow.
   bool has_run = false;
   NodeId replaces = {};  ///< of a learner, the host that its move leaves
+  bool lags = false;
+  bool is_poor_successor = false;
+  std::optional<Gap> gap = {};  ///< of a learner
+
+  [[nodiscard]] bool is_current() const { return works && !lags; }
 
   static auto fields(auto& self) {
     return std::tie(self.host,
@@ -38,7 +52,10 @@ struct SeenMember {
                     self.works,
                     self.is_broken,
                     self.has_run,
-                    self.replaces);
+                    self.replaces,
+                    self.lags,
+                    self.is_poor_successor,
+                    self.gap);
   }
 };
 
@@ -49,9 +66,11 @@ struct LedGroup {
   bool is_joint = false;
   std::vector<SeenMember> members = {};
   std::optional<History> history = {};
+  Errc move_error = {};  ///< of the last attempt, until a step succeeds
 
   static auto fields(auto& self) {
-    return std::tie(self.term, self.members_since, self.is_joint, self.members, self.history);
+    return std::tie(
+        self.term, self.members_since, self.is_joint, self.members, self.history, self.move_error);
   }
 };
 
@@ -61,9 +80,11 @@ struct DiskUse {
   std::uint64_t kept_bytes = 0;           ///< With less free space, the host is above its limit.
   std::uint64_t most_kept_bytes = 0;      ///< `kept_bytes` grows with the host's data, up to this.
   std::vector<std::uint64_t> sizes = {};  ///< of the replicas in HostReport::stored
+  std::uint64_t set_aside_bytes = 0;
 
   static auto fields(auto& self) {
-    return std::tie(self.free_bytes, self.kept_bytes, self.most_kept_bytes, self.sizes);
+    return std::tie(
+        self.free_bytes, self.kept_bytes, self.most_kept_bytes, self.sizes, self.set_aside_bytes);
   }
 };
 
@@ -101,10 +122,21 @@ struct HostReport {
   }
 };
 
+/// A move that is under way.
+struct ShownMove : Order {
+  std::uint64_t age_ticks = 0;
+  Gap gap = {};
+  bool is_stuck = false;
+
+  static auto fields(auto& self) {
+    return std::tuple_cat(Order::fields(self), std::tie(self.age_ticks, self.gap, self.is_stuck));
+  }
+};
+
 /// What the coordinator has made of its last round, for ClusterStatus.
 struct Overview {
   std::map<NodeId, std::uint64_t> leaders = {};  ///< of each host that has reported
-  std::vector<Order> moves = {};
+  std::vector<ShownMove> moves = {};
   std::vector<std::string> waiting = {};
   std::vector<NodeId> with_other_groups =
       {};  ///< hosts with replicas of groups that are not listed
@@ -127,23 +159,17 @@ struct Poll {
   }
 };
 
-/// Which replica may take a call. On the wire: never reuse a value.
-enum class Demand : std::uint8_t {
-  any = 0,     ///< One that works or leads, because no better one is known.
-  prompt = 1,  ///< One that works and keeps up. It gives the call back if it falls behind.
-};
-
 /// A proposal or a query for a replica on another host.
 struct GroupCall {
   GroupId group;
   Bytes payload;
-  History history = {};  ///< in the caller's list, which may be newer than the receiver's
-  Demand demand = Demand::any;
+  History history = {};     ///< in the caller's list, which may be newer than the receiver's
+  std::uint8_t unused = 0;  ///< Release 0.7.0 asks for a prompt replica with 1.
   std::uint64_t patience_milliseconds = 0;  ///< for which the caller would repeat a proposal
 
   static auto fields(auto& self) {  // Release 0.7.0 reads a sixth field.
     return std::tie(
-        self.group, self.payload, self.history, self.demand, self.patience_milliseconds);
+        self.group, self.payload, self.history, self.unused, self.patience_milliseconds);
   }
 };
 

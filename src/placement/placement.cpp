@@ -262,13 +262,13 @@ void Placement::fetch(NodeId host,
                       std::function<void(NodeId, Result<StatePiece>)> done) {
   site_.in_strand([this, host, request, done = std::move(done)] {
     if (site_.is_stopping()) return done({}, Errc::stopped);
-    const NodeId asked = host == NodeId{0} ? router_.pick(request.group).host : host;
+    const NodeId asked = host == NodeId{0} ? router_.pick(request.group) : host;
     site_.requests().ask(asked,
                          Topic::state,
                          base::encode_record(request),
                          site_.ticks_in(std::chrono::hours(1)),
                          [this, asked, request, done](const Result<Bytes>& reply) {
-                           if (!reply) router_.learn(request.group, asked, {}, {Errc::no_leader});
+                           if (!reply) router_.learn(request.group, asked, {Errc::no_leader});
                            done(asked, base::decode_record<StatePiece>(reply));
                          });
   });
@@ -346,8 +346,16 @@ ClusterStatus Placement::status() const {
   }
   for (const NodeId host : overview.with_other_groups)
     replicas.try_emplace(host);
-  for (const Order& move : overview.moves) {
-    status.moves.push_back({move.group, move.from, move.to});
+  for (const ShownMove& move : overview.moves) {
+    status.moves.push_back(
+        {move.group,
+         move.from,
+         move.to,
+         site_.heartbeat_interval() * static_cast<std::int64_t>(move.age_ticks),
+         move.gap.entries,
+         move.gap.snapshot_bytes,
+         move.is_stuck,
+         move.gap.error == Errc{} ? error_code() : make_error_code(move.gap.error)});
     replicas.try_emplace(move.to);
   }
   for (const auto& [id, host] : list->hosts) {

@@ -69,6 +69,7 @@ Plan Planner::run() && {
     }
     if (rules_.balances_leaders) even_out_leaders();
   }
+  if (lacks_room_) name_files_set_aside();
   describe_waits();
   return std::move(plan_);
 }
@@ -266,7 +267,7 @@ void Planner::review_group(GroupId id, const Survey::Group& seen) {
     const auto goes_on = [&](const auto& move) {
       return move.first.first == id && survey_.now < move.second.seen_at + rules_.steady_ticks;
     };
-    if (std::ranges::any_of(survey_.moves, goes_on)) ++hidden_moves_;
+    if (std::ranges::any_of(survey_.moves, goes_on)) ++used_slots_;
   }
   if (!next.founders.empty()) order_founding(id, seen);
   for (const NodeId host : next.hosts)
@@ -288,7 +289,7 @@ void Planner::track(GroupId id, const Survey::Group& seen, const Hosts& voters) 
         plan_.change.described.push_back({unlisted.at(member.host)});
       return wait(id, "a member's host is not listed yet");
     }
-    group.is_whole = group.is_whole && member.works;
+    group.is_whole = group.is_whole && member.is_current();
     if (!member.is_voter) group.move = Order{Order::Kind::move, id, member.replaces, member.host};
   }
   if (group.move) count_move(*group.move);
@@ -340,6 +341,18 @@ void Planner::order_founding(GroupId id, const Survey::Group& seen) {
         survey_.hosts.at(host).report && !seen.stored_on.contains(host) &&
         !seen.working.contains(host))
       plan_.orders[host].push_back({Order::Kind::found, id});
+  }
+}
+
+void Planner::name_files_set_aside() {
+  for (const NodeId host : active_) {
+    const std::optional<HostReport>& report = survey_.hosts.at(host).report;
+    const std::uint64_t mebibytes =
+        report && report->disk ? report->disk->set_aside_bytes >> 20 : 0;
+    if (mebibytes == 0) continue;
+    say(host,
+        " has " + std::to_string(mebibytes) +
+            " MiB of old replicas in member/set-aside; move those files off its disk to make room");
   }
 }
 

@@ -28,19 +28,17 @@ std::size_t Planner::wanted(GroupId group) const {
              : std::min<std::size_t>(std::max(machines, rules_.replicas), 3);
 }
 
-bool Planner::is_broken_for(const Group& group, NodeId host, std::uint64_t ticks) const {
-  const auto since = survey_.broken_since.find({group.id, host});
-  if (since == survey_.broken_since.end()) return false;
-  return survey_.now >= since->second + ticks ||
-         (list_.hosts.at(host).is_dead && !survey_.hosts.at(host).report);
-}
-
-/// is_broken_for() misses a replica that hangs, and each restart of a crash loop resets its time.
-/// Without this second rule, the cluster would replace neither.
-bool Planner::is_overdue(const Group& group, NodeId host) const {
-  const auto trouble = survey_.troubles.find({group.id, host});
-  return trouble != survey_.troubles.end() && trouble->second.seen_at == survey_.now &&
-         trouble->second.ticks >= rules_.grace_ticks;
+/// A broken target gets some time to come back, so that a mere restart does not cancel the move. A
+/// long restore looks like a hang, so each further target gets twice as long for it.
+bool Planner::has_failed(const Order& move) const {
+  constexpr std::uint32_t most_doublings = 10;
+  const auto known = survey_.moves.find({move.group, move.to});
+  if (known != survey_.moves.end() && known->second.is_called_off) return true;
+  const auto earlier = survey_.called_off.find(move.group);
+  const std::uint32_t doublings = earlier == survey_.called_off.end() ? 0 : earlier->second;
+  const Survey::Trouble trouble = survey_.trouble_of(move.group, move.to);
+  return trouble.broken_ticks >= std::min(3 * rules_.steady_ticks, rules_.grace_ticks) ||
+         trouble.ticks >= rules_.grace_ticks << std::min(doublings, most_doublings);
 }
 
 /// The host's report may be older than the leader's, so one report without the replica proves no
@@ -50,8 +48,9 @@ bool Planner::has_lost(const Group& group, NodeId host) const {
   const auto member = std::ranges::find(group.seen->led.members, host, &SeenMember::host);
   const auto listed = list_.groups.find(group.id);
   return survey_.hosts.at(host).report && !group.seen->stored_on.contains(host) &&
-         listed != list_.groups.end() && listed->second.founders.empty() &&
-         is_broken_for(group, host, (member->has_run ? 1 : 3) * rules_.steady_ticks);
+         listed != list_.groups.end() && listed->second.founders.empty() && member->is_broken &&
+         survey_.trouble_of(group.id, host).broken_ticks >=
+             (member->has_run ? 1 : 3) * rules_.steady_ticks;
 }
 
 /// A host that still stores an old replica cannot start a new one.
@@ -80,7 +79,15 @@ void Planner::order(Group& group, Kind kind, NodeId from, NodeId to) {
 }
 
 void Planner::count_move(const Order& move) {
-  plan_.overview.moves.push_back(move);
+  ShownMove& shown = plan_.overview.moves.emplace_back(ShownMove{move});
+  if (const auto known = survey_.moves.find({move.group, move.to}); known != survey_.moves.end())
+    shown.age_ticks = survey_.now - known->second.began_at;
+  const LedGroup& led = survey_.groups.at(move.group).led;
+  const auto learner = std::ranges::find(led.members, move.to, &SeenMember::host);
+  if (learner != led.members.end()) shown.gap = learner->gap.value_or(Gap());
+  if (shown.gap.error == Errc{}) shown.gap.error = led.move_error;
+  shown.is_stuck = survey_.trouble_of(move.group, move.to).ticks >= 3 * rules_.steady_ticks;
+  if (!shown.is_stuck) ++used_slots_;
   room_.count(move.group, move.from, move.to);
   if (move.group == kHostListGroup) return;
   --spread_.load[move.from];
@@ -100,33 +107,31 @@ void Planner::continue_move(Group& group) {
   if (!group.move || group.seen->led.is_joint) return;
   const NodeId from = group.move->from;
   const NodeId to = group.move->to;
+  const bool is_failed = has_failed(*group.move);
+  if (is_failed) plan_.failed_targets[group.id] = to;
   if (std::ranges::count(group.seen->led.members, to, &SeenMember::host) == 0) return;
-  // A long restore looks like a hang, so only a group's first target is given up for that.
-  const bool is_first_target = std::ranges::none_of(survey_.hosts, [&group](const auto& each) {
-    return each.second.failed_at.contains(group.id);
-  });
-  // The target gets some time to come back, so that a mere restart does not cancel the move.
-  const bool has_failed =
-      is_broken_for(group, to, std::min(3 * rules_.steady_ticks, rules_.grace_ticks)) ||
-      (is_first_target && is_overdue(group, to));
-  if (has_failed) plan_.failed_targets[group.id] = to;
   const bool is_needless = from == NodeId{0} && group.voters.size() >= wanted(group.id);
-  if (has_failed || is_needless || list_.hosts.at(to).is_retired)
+  if (is_failed || is_needless || list_.hosts.at(to).is_retired)
     return order(group, Kind::remove, to);
   if (!group.is_busy) order(group, Kind::move, from, to);
 }
 
 void Planner::heal(Group& group) {
   if (group.is_busy) return;
-  for (const NodeId host : group.voters) {
+  for (const SeenMember& member : group.seen->led.members) {
+    const NodeId host = member.host;
+    const ListedHost& listed = list_.hosts.at(host);
     // The grace period lets a host reboot without any move. Waiting gains nothing if the host has
-    // lost the replica, or if an operator has retired the host.
-    if (has_lost(group, host) || is_overdue(group, host) ||
-        is_broken_for(group, host, list_.hosts.at(host).is_retired ? 0 : rules_.grace_ticks))
+    // lost the replica, is dead, or if an operator has retired it.
+    const bool is_given_up =
+        listed.is_retired || (listed.is_dead && !survey_.hosts.at(host).report);
+    const bool is_overdue = survey_.trouble_of(group.id, host).ticks >= rules_.grace_ticks;
+    if (member.is_voter &&
+        (is_overdue || has_lost(group, host) || (is_given_up && member.is_broken)))
       return replace(group, host);
   }
   if (group.voters.size() < wanted(group.id)) return replace(group, {});
-  if (!group.is_whole && missing_.empty()) wait(group.id, "a replica does not work");
+  if (!group.is_whole && missing_.empty()) wait(group.id, "a replica does not work, or lags");
 }
 
 void Planner::vacate(Group& group) {
@@ -137,7 +142,7 @@ void Planner::vacate(Group& group) {
 
 void Planner::replace(Group& group, NodeId from) {
   const auto stays = [from](const SeenMember& each) {
-    return each.host != from && each.works && !each.is_witness;
+    return each.host != from && each.is_current() && !each.is_witness;
   };
   if (from != NodeId{0} &&
       std::cmp_greater_equal(std::ranges::count_if(group.seen->led.members, stays),
@@ -161,6 +166,7 @@ void Planner::replace(Group& group, NodeId from) {
 }
 
 void Planner::explain_lack_of_target(const Group& group, NodeId from) {
+  lacks_room_ = true;
   if (target_for(group, from, targets_) != NodeId{0}) {
     return wait(group.id,
                 room_.has_moves() ? "other moves must end first"
@@ -179,6 +185,7 @@ void Planner::explain_lack_of_target(const Group& group, NodeId from) {
 /// It prefers the smallest replica that suffices, and otherwise the largest.
 void Planner::relieve(NodeId host) {
   if (!room_.is_above_limit(host)) return;
+  lacks_room_ = true;
   // Without this message, the status would look settled while the host is still above its limit.
   if (room_.excess_of(host) == 0)
     return say(host, " is low on disk space until it has erased the replicas that leave it");
@@ -305,14 +312,16 @@ bool Planner::even_out_one(Hosts& takers) {
   return false;
 }
 
-/// Each transfer holds the group's proposals for a moment, so a round has only a few.
+/// It only names the wanted leaders, and driver::LeaderHandover has the last word. Each transfer
+/// holds the group's proposals for a moment, so a round has only a few.
 void Planner::even_out_leaders() {
   constexpr std::size_t most_transfers = 32;
   std::map<NodeId, std::uint64_t> leaders = plan_.overview.leaders;
   const auto may_lead = [this](const SeenMember& each) {
     const Survey::Host& host = survey_.hosts.at(each.host);
-    return each.works && !each.is_witness && survey_.now >= host.missed_at + rules_.steady_ticks &&
-           host.report.value().can_take && !list_.hosts.at(each.host).is_retired;
+    return each.works && !each.is_poor_successor && !each.is_witness &&
+           survey_.now >= host.missed_at + rules_.steady_ticks && host.report.value().can_take &&
+           !list_.hosts.at(each.host).is_retired;
   };
   // The leader counts do not show a transfer that is under way, so planning from them could take
   // too many leaders from one host.

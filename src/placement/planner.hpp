@@ -25,7 +25,7 @@ class Planner {
     Hosts voters;
     std::optional<Order> move = {};  // under way
     bool is_busy = false;            // It gets no further order in this round.
-    bool is_whole = true;            // All its members work.
+    bool is_whole = true;            // All its members are current.
   };
 
   // plan.cpp: the hosts, and the founding of groups
@@ -48,6 +48,7 @@ class Planner {
   void order_founding(GroupId id, const Survey::Group& seen);
   [[nodiscard]] bool may_move();
   void wait(GroupId group, const char* reason) { waiting_[reason].insert(group); }
+  void name_files_set_aside();
   void describe_waits();
 
   // plan_moves.cpp
@@ -69,17 +70,13 @@ class Planner {
   [[nodiscard]] NodeId target_for(const Group& group, NodeId from, Hosts candidates);
   [[nodiscard]] Hosts with_room(Hosts candidates, const Group& group, Room::Purpose purpose) const;
   [[nodiscard]] std::size_t wanted(GroupId group) const;
-  [[nodiscard]] bool is_broken_for(const Group& group, NodeId host, std::uint64_t ticks) const;
-  /// Returns whether the host's member does not work, and has used up its grace.
-  [[nodiscard]] bool is_overdue(const Group& group, NodeId host) const;
+  [[nodiscard]] bool has_failed(const Order& move) const;
   /// Returns whether the host runs, but no longer stores its member of the group.
   [[nodiscard]] bool has_lost(const Group& group, NodeId host) const;
   [[nodiscard]] bool is_recent(std::uint64_t time) const {
     return survey_.now < time + rules_.grace_ticks;
   }
-  [[nodiscard]] bool may_begin_move() const {
-    return plan_.overview.moves.size() + hidden_moves_ < rules_.max_moves;
-  }
+  [[nodiscard]] bool may_begin_move() const { return used_slots_ < rules_.max_moves; }
 
   const HostList& list_;
   const Survey& survey_;
@@ -87,14 +84,15 @@ class Planner {
   Plan plan_;
   Spread spread_{list_};
   Room room_{survey_};
-  std::set<NodeId> used_;         // by any group
-  Hosts active_;                  // neither retired nor dead
-  Hosts targets_;                 // those of them that may get a replica now
-  Hosts avoided_;                 // They would be targets, but a move to them has failed.
-  Hosts missing_;                 // They have replicas, are not retired, and do not report.
-  bool are_hosts_known_ = true;   // Each host has reported, or has had its time.
-  bool is_calm_ = true;           // All active hosts have been reporting for a while.
-  std::size_t hidden_moves_ = 0;  // of groups that are electing a leader
+  std::set<NodeId> used_;        // by any group
+  Hosts active_;                 // neither retired nor dead
+  Hosts targets_;                // those of them that may get a replica now
+  Hosts avoided_;                // They would be targets, but a move to them has failed.
+  Hosts missing_;                // They have replicas, are not retired, and do not report.
+  bool are_hosts_known_ = true;  // Each host has reported, or has had its time.
+  bool is_calm_ = true;          // All active hosts have been reporting for a while.
+  std::size_t used_slots_ = 0;   // by the moves that make progress
+  bool lacks_room_ = false;      // for a replica that must move
   std::vector<Group> groups_;
   std::map<std::string, std::set<GroupId>> waiting_;
 };

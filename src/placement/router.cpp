@@ -90,75 +90,15 @@ std::vector<NodeId> Router::reachable_voters(GroupId group) const {
   return hosts;
 }
 
-/// A host is avoided for longer than it takes all replicas to give a call back.
-std::uint64_t Router::avoidance_ticks() const {
-  return (3 + 2 * site_.rules().replicas) * site_.timeout_ticks();
-}
-
-/// Each replica first gets the chance to answer promptly. If all have failed since the last prompt
-/// answer, they are slow alike, and the call must stay with one. The list may also be out of date,
-/// or have no quorum, so after some failures any host gets its turn.
-Router::Choice Router::pick(GroupId group) {
+NodeId Router::pick(GroupId group) {
   if (group != kHostListGroup && !site_.has_right_range()) return {};
   Way& way = ways_[group];
-  std::erase_if(way.avoided, [&](const auto& each) { return each.second.ends_at <= site_.now(); });
-  const auto is_promising = [&](NodeId host) {
-    return !way.avoided.contains(host) &&
-           (host == site_.id() ? local_.usable({group, Demand::prompt}) != nullptr
-                               : site_.requests().can_reach(host));
-  };
-  for (const NodeId host : {site_.id(), way.host}) {
-    if (is_promising(host)) return {host, Demand::prompt};
-  }
-  std::vector<NodeId> hosts = reachable_voters(group);
-  if (const auto next = std::ranges::find_if(hosts, is_promising); next != hosts.end())
-    return {way.host = *next, Demand::prompt};
-  // A failure from before the last prompt answer says little. But prompt queries must not keep slow
-  // commands moving, so such failures are forgiven only once in each period of avoidance.
-  const auto is_old = [&](const auto& each) { return each.second.failed_at < way.answered_at; };
-  if (site_.now() >= way.forgives_from && std::erase_if(way.avoided, is_old) > 0) {
-    way.forgives_from = site_.now() + avoidance_ticks();
-    return pick(group);
-  }
-  if (site_.requests().can_reach(way.host)) return {way.host};
-  if (hosts.empty() || (way.failures > 2 * hosts.size() && way.failures % 2 == 0)) {
-    hosts = site_.peers();
-    hosts.push_back(site_.id());
-    std::erase_if(hosts, [this](NodeId host) { return !site_.requests().can_reach(host); });
-  }
-  const std::size_t turn =
-      way.failures > 2 * site_.rules().replicas ? way.failures / 2 : way.failures;
-  return {way.host = hosts.empty() ? NodeId() : hosts[turn % hosts.size()]};
-}
-
-/// After an election, all hosts may be avoided, and a late answer must then not keep the calls at a
-/// slow follower.
-void Router::learn(GroupId group, NodeId host, std::uint64_t sent_at, const Outcome& outcome) {
-  Way& way = ways_[group];
-  if (outcome.error == Errc{} || outcome.is_final) {
-    const bool is_late = site_.now() - sent_at > site_.timeout_ticks();
-    if (!is_late) {
-      way.avoided.erase(host);
-      way.answered_at = site_.now();
-    }
-    const bool follows_hint = site_.requests().can_reach(outcome.leader) &&
-                              (is_late || !way.avoided.contains(outcome.leader));
-    way.failures = 0;
-    way.host = follows_hint ? outcome.leader : host;
-    return;
-  }
-  if (outcome.error == Errc::command_too_large || outcome.error == Errc::invalid_argument) return;
-  // A full queue may be empty a moment later, so it does not show that the host is slow. That host
-  // is avoided only until one call can have tried all other replicas.
-  const std::uint64_t ticks_per_attempt = site_.ticks_in(runtime::kLongestSessionPause) + 2;
-  const std::uint64_t ticks = outcome.error == Errc::overloaded
-                                  ? (site_.rules().replicas - 1) * ticks_per_attempt
-                                  : avoidance_ticks();
-  Avoidance& avoidance = way.avoided[host];
-  avoidance = {site_.now(), std::max(avoidance.ends_at, site_.now() + ticks)};
-  if (host != way.host) return;  // Another call has moved on already.
-  way.host = {};
-  ++way.failures;
+  const bool is_current = local_.usable(group) != nullptr;
+  if (is_current && way.is_direct()) return site_.id();
+  std::vector<NodeId> reachable = without(site_.peers(), site_.id());
+  std::erase_if(reachable, [this](NodeId host) { return !site_.requests().can_reach(host); });
+  return way.choose(
+      {site_.id(), is_current, local_.leader_of(group), reachable_voters(group), reachable});
 }
 
 /// A host that has just started serves calls through its peers before it has their list.
@@ -168,7 +108,7 @@ void Router::find_leader(GroupId group, base::UniqueFunction<void(NodeId)> done)
       find_leader(group, std::move(done));
     });
   }
-  if (local_.usable({group}) != nullptr) return done(local_.leader_of(group));
+  if (local_.usable(group) != nullptr) return done(local_.leader_of(group));
   ask_for_leader(group, without(reachable_voters(group), site_.id()), std::move(done));
 }
 
@@ -176,7 +116,7 @@ void Router::find_leader(GroupId group, base::UniqueFunction<void(NodeId)> done)
 void Router::ask_for_leader(GroupId group,
                             std::vector<NodeId> hosts,
                             base::UniqueFunction<void(NodeId)> done) {
-  if (hosts.empty()) return done(ways_.contains(group) ? ways_.at(group).host : NodeId());
+  if (hosts.empty()) return done(ways_.contains(group) ? ways_.at(group).leader() : NodeId());
   const NodeId host = hosts.back();
   hosts.pop_back();
   auto answered = [this, group, hosts, done = std::move(done)](const Result<Bytes>& reply) mutable {
@@ -225,7 +165,7 @@ void Router::propose(GroupId group,
                      SessionRoute::Done done) {
   auto admitted = admit(group, command);
   if (!admitted) return done(admitted.error().code(), {});
-  auto& session = ways_[group].session;
+  auto& session = sessions_[group];
   if (session == nullptr) {
     runtime::SessionLink link{
         site_.executor(), site_.strand(), std::make_shared<Route>(*this, group)};
@@ -270,7 +210,7 @@ void Router::send(GroupId group,
   // A host that has just started admits a call before it knows the groups.
   if (const Errc refusal = refusal_of(group); refusal != Errc{} && site_.is_informed())
     return report(std::move(done), refusal);
-  const auto [host, demand] = pick(group);
+  const NodeId host = pick(group);
   if (host == NodeId{0}) return report(std::move(done), Errc::no_leader);
   const auto* numbered = std::get_if<SessionCommand>(&request);
   // The changes of the list may be applied twice.
@@ -278,9 +218,8 @@ void Router::send(GroupId group,
                           (numbered == nullptr ? !std::holds_alternative<PlainCommand>(request)
                                                : numbered->session != kNoSession);
   auto answered =
-      [this, group, host = host, sent_at = site_.now(), may_repeat, done = std::move(done)](
-          const Outcome& outcome) mutable {
-        learn(group, host, sent_at, outcome);
+      [this, group, host, may_repeat, done = std::move(done)](const Outcome& outcome) mutable {
+        learn(group, host, outcome);
         if (outcome.error == Errc{})
           return report(std::move(done), {}, {outcome.index, outcome.result});
         if (outcome.error == Errc::commit_unknown && !may_repeat) {
@@ -290,13 +229,12 @@ void Router::send(GroupId group,
         report(std::move(done),
                outcome.error == Errc::stopped ? Errc::proposal_dropped : outcome.error);
       };
-  if (host == site_.id())
-    return local_.propose({group, demand}, request, terms, std::move(answered));
+  if (host == site_.id()) return local_.propose(group, request, terms, std::move(answered));
   auto encoded = encode_session_request(request, 0);
   if (!encoded) return answered({driver::code_of(encoded.error())});
   if (terms.call != nullptr && !terms.call->begin()) return answered({Errc::proposal_dropped});
   const auto patience = static_cast<std::uint64_t>(terms.patience.count());
-  ask(host, {group, *std::move(encoded), {}, demand, patience}, {}, std::move(answered));
+  ask(host, {group, *std::move(encoded), {}, 0, patience}, {}, std::move(answered));
 }
 
 void Router::query(GroupId group, const Bytes& query, const QueryLimits& limits, Answer done) {
@@ -313,12 +251,10 @@ void Router::attempt_query(GroupCall call, Deadlines deadlines, Answer done) {
     return done(Errc::stopped);
   if (const Errc refusal = refusal_of(call.group); refusal != Errc{} && site_.is_informed())
     return done(refusal);
-  const auto [host, demand] = pick(call.group);
-  call.demand = demand;
+  const NodeId host = pick(call.group);
   auto answered =
-      [this, call, deadlines, host = host, sent_at = site_.now(), done = std::move(done)](
-          const Outcome& outcome) mutable {
-        learn(call.group, host, sent_at, outcome);
+      [this, call, deadlines, host, done = std::move(done)](const Outcome& outcome) mutable {
+        learn(call.group, host, outcome);
         if (outcome.error == Errc{}) return done(outcome.result);
         if (outcome.is_final) return done(Error(outcome.error, std::string(outcome.result.view())));
         if (site_.now() >= deadlines.attempts)
@@ -328,8 +264,7 @@ void Router::attempt_query(GroupCall call, Deadlines deadlines, Answer done) {
         });
       };
   if (host == NodeId{0}) return answered({Errc::no_leader});
-  if (host == site_.id())
-    return local_.query({call.group, demand}, call.payload, std::move(answered));
+  if (host == site_.id()) return local_.query(call.group, call.payload, std::move(answered));
   ask(host, call, std::max(deadlines.answer, site_.now()) - site_.now(), std::move(answered));
 }
 

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "placement/local_calls.hpp"
+#include "placement/way.hpp"
 #include "runtime/session_commands.hpp"
 
 namespace raftkit::placement {
@@ -21,10 +22,6 @@ class Router {
     /// A query that has begun on another host may take this long, if it is more.
     std::chrono::nanoseconds timeout = {};
   };
-  struct Choice {
-    NodeId host;  ///< 0 if none can be reached
-    Demand demand = Demand::any;
-  };
 
   Router(Site& site, LocalCalls& local);
 
@@ -39,10 +36,12 @@ class Router {
                std::chrono::milliseconds retry_for,
                runtime::SessionRoute::Done done);
   void query(GroupId group, const Bytes& query, const QueryLimits& limits, Answer done);
-  /// Returns the host that should get the next call.
-  [[nodiscard]] Choice pick(GroupId group);
-  /// Takes the outcome of a call into account for the next pick(). `sent_at` is in ticks.
-  void learn(GroupId group, NodeId host, std::uint64_t sent_at, const Outcome& outcome);
+  /// Returns the host that should get the next call, or 0 while this host may call none.
+  [[nodiscard]] NodeId pick(GroupId group);
+  /// Takes the outcome of a call into account for the next pick().
+  void learn(GroupId group, NodeId host, const Outcome& outcome) {
+    ways_[group].learn(host, outcome);
+  }
   /// Asks the group's replica here, or else those elsewhere, which host leads. It gives 0 for none.
   void find_leader(GroupId group, base::UniqueFunction<void(NodeId)> done);
 
@@ -56,18 +55,6 @@ class Router {
  private:
   class Route;
   class Budget;
-  struct Avoidance {
-    std::uint64_t failed_at = 0;
-    std::uint64_t ends_at = 0;
-  };
-  struct Way {
-    NodeId host;  // the other host that is asked
-    std::size_t failures = 0;
-    std::map<NodeId, Avoidance> avoided;
-    std::uint64_t answered_at = 0;    // when a host has last answered promptly
-    std::uint64_t forgives_from = 0;  // when pick() may next forget old failures
-    std::shared_ptr<runtime::SessionCommands> session;
-  };
 
   /// Returns `bytes`, which count against the router's memory for as long as they exist.
   [[nodiscard]] Result<Bytes> admit(GroupId group, const Bytes& bytes);
@@ -91,11 +78,11 @@ class Router {
                       std::vector<NodeId> hosts,
                       base::UniqueFunction<void(NodeId)> done);
   [[nodiscard]] std::vector<NodeId> reachable_voters(GroupId group) const;
-  [[nodiscard]] std::uint64_t avoidance_ticks() const;
 
   Site& site_;
   LocalCalls& local_;
   std::map<GroupId, Way> ways_;
+  std::map<GroupId, std::shared_ptr<runtime::SessionCommands>> sessions_;
   std::multimap<std::uint64_t, base::UniqueFunction<void()>> timers_;
   std::shared_ptr<Budget> budget_;
   // admit() is the only bound.

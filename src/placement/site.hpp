@@ -21,6 +21,7 @@ struct DiskSpace {
   std::uint64_t used_bytes = 0;           ///< also by other programs
   std::uint64_t reserve_bytes = 0;        ///< With less free space, the log takes no commands.
   std::vector<std::uint64_t> sizes = {};  ///< of the files of the groups that were asked for
+  std::uint64_t set_aside_bytes = 0;
 };
 /// Measures the disk that holds the replicas. It may block.
 using MeasureDisk = std::function<DiskSpace(const std::vector<GroupId>&)>;
@@ -85,6 +86,9 @@ class Site {
   }
   [[nodiscard]] std::chrono::milliseconds election_timeout() const {
     return manager_.options().election_timeout;
+  }
+  [[nodiscard]] std::chrono::milliseconds heartbeat_interval() const {
+    return manager_.options().heartbeat_interval;
   }
   [[nodiscard]] std::uint64_t timeout_ticks() const {
     return engine_.options().hub.election_timeout_ticks;

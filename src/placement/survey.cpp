@@ -32,7 +32,6 @@ void Survey::take(const HostList& list, Round round, const Rules& rules) {
       host.missed_at = now;
     }
   }
-  note_broken();
   note_troubles(before, rules);
   // A host measures its disk only once in an election timeout, so a finished move is kept until the
   // free space shows it. A group without a leader reports no move, although one may go on.
@@ -44,9 +43,22 @@ void Survey::take(const HostList& list, Round round, const Rules& rules) {
   });
 }
 
-void Survey::note_moves(const std::vector<Order>& under_way) {
-  for (const Order& move : under_way)
-    moves[{move.group, move.to}] = {move.from, now};
+void Survey::note_moves(const std::vector<ShownMove>& under_way) {
+  for (const ShownMove& shown : under_way) {
+    Move& move = moves.try_emplace({shown.group, shown.to}, Move{{}, now, now}).first->second;
+    move.from = shown.from;
+    move.seen_at = now;
+  }
+}
+
+void Survey::note_called_off(GroupId group, NodeId target) {
+  hosts.at(target).failed_at[group] = now;
+  if (!std::exchange(moves.at({group, target}).is_called_off, true)) ++called_off[group];
+}
+
+Survey::Trouble Survey::trouble_of(GroupId group, NodeId host) const {
+  const auto trouble = troubles.find({group, host});
+  return trouble != troubles.end() && trouble->second.seen_at == now ? trouble->second : Trouble();
 }
 
 void Survey::take_report(NodeId host, const HostReport& report) {
@@ -68,34 +80,47 @@ void Survey::take_report(NodeId host, const HostReport& report) {
   }
 }
 
-void Survey::note_broken() {
-  const auto before = std::exchange(broken_since, {});
-  for (const auto& [id, group] : groups) {
-    for (const SeenMember& member : group.led.members) {
-      if (!member.is_broken) continue;
-      const auto known = before.find({id, member.host});
-      broken_since[{id, member.host}] = known == before.end() ? now : known->second;
-    }
+void Survey::add_trouble(const Place& place, std::uint64_t before, bool is_broken) {
+  const auto [found, is_new] = troubles.try_emplace(place);
+  Trouble& trouble = found->second;
+  const std::uint64_t ticks =
+      std::exchange(trouble.seen_at, now) == before && !is_new ? now - before : 0;
+  trouble.ticks += ticks;
+  if (is_broken) trouble.broken_ticks += ticks;
+}
+
+void Survey::note_member(GroupId group, const SeenMember& member, std::uint64_t before) {
+  if (member.works) {
+    const auto trouble = member.lags ? troubles.find({group, member.host}) : troubles.end();
+    if (trouble != troubles.end()) trouble->second.ticks = trouble->second.broken_ticks;
+    return;
   }
+  if (!hosts.contains(member.host)) return;
+  const std::optional<HostReport>& report = hosts.at(member.host).report;
+  // A long command keeps all replicas busy alike, and a new one would be no faster.
+  const bool are_all_busy = report && report->can_take &&
+                            std::ranges::none_of(groups.at(group).led.members, &SeenMember::works);
+  // A leader of release 0.7.0 does not say whether a snapshot is on its way.
+  const bool is_unjudged = !member.is_voter && !member.has_run && !member.gap;
+  if (member.is_broken || !(are_all_busy || is_unjudged))
+    add_trouble({group, member.host}, before, member.is_broken);
 }
 
 /// Kubernetes restarts a crashing pod at least every five minutes, and the default grace period is
 /// ten. If each start counted as a recovery, the pod would never be replaced, so a recovery takes a
-/// tenth of the grace period. A learner that has not run yet is exempt, because its snapshot may
-/// take any time.
+/// tenth of the grace period.
 void Survey::note_troubles(std::uint64_t before, const Rules& rules) {
   for (const auto& [id, group] : groups) {
-    // A long command keeps all replicas busy alike, and a new one would be no faster.
-    const bool does_any_work = std::ranges::any_of(group.led.members, &SeenMember::works);
-    for (const SeenMember& member : group.led.members) {
-      if (member.works || !(member.is_voter || member.has_run) || !hosts.contains(member.host))
-        continue;
-      const std::optional<HostReport>& report = hosts.at(member.host).report;
-      if (!does_any_work && report && report->can_take) continue;
-      const auto [trouble, is_new] = troubles.try_emplace({id, member.host});
-      if (!is_new && trouble->second.seen_at == before) trouble->second.ticks += now - before;
-      trouble->second.seen_at = now;
-    }
+    for (const SeenMember& member : group.led.members)
+      note_member(id, member, before);
+  }
+  for (const auto& [place, move] : moves) {
+    const auto group = groups.find(place.first);
+    if (group == groups.end() || group->second.leader == NodeId{0}) continue;
+    const auto& members = group->second.led.members;
+    const auto target = std::ranges::find(members, place.second, &SeenMember::host);
+    if (target == members.end() && move.seen_at == before) add_trouble(place, before, false);
+    if (target != members.end() && target->is_voter) called_off.erase(place.first);
   }
   const std::uint64_t recovery_ticks = std::max(rules.steady_ticks, rules.grace_ticks / 10);
   std::erase_if(troubles, [&](const auto& each) {
@@ -104,7 +129,8 @@ void Survey::note_troubles(std::uint64_t before, const Rules& rules) {
     const auto& members = group->second.led.members;
     return !members.empty() &&
            (now >= each.second.seen_at + recovery_ticks ||
-            std::ranges::count(members, each.first.second, &SeenMember::host) == 0);
+            (std::ranges::count(members, each.first.second, &SeenMember::host) == 0 &&
+             !moves.contains(each.first)));
   });
 }
 

@@ -37,15 +37,19 @@ struct Survey {
     std::map<NodeId, Order> working;
     std::uint64_t bytes = 0;  ///< of its largest replica
   };
-  /// The time for which a member has not worked. A short spell of work does not end it.
+  /// The time for which a member, or the target of a move, has been neither current nor making
+  /// progress. A short spell of work does not end it, unless the member catches up in long steps.
   struct Trouble {
     std::uint64_t ticks = 0;
+    std::uint64_t broken_ticks = 0;  ///< those of them in which it was gone or had failed
     std::uint64_t seen_at = 0;
   };
   /// A move that is under way, or whose result the reports may not show yet.
   struct Move {
     NodeId from;
     std::uint64_t seen_at = 0;
+    std::uint64_t began_at = 0;
+    bool is_called_off = false;
   };
   using Place = std::pair<GroupId, NodeId>;
   struct Round {
@@ -55,18 +59,22 @@ struct Survey {
   };
 
   void take(const HostList& list, Round round, const Rules& rules);
-  void note_moves(const std::vector<Order>& under_way);
+  void note_moves(const std::vector<ShownMove>& under_way);
+  void note_called_off(GroupId group, NodeId target);
+  /// Returns zeros if the place's member works now.
+  [[nodiscard]] Trouble trouble_of(GroupId group, NodeId host) const;
 
   std::uint64_t now = 0;
-  std::map<NodeId, Host> hosts = {};     ///< those of the list
-  std::map<GroupId, Group> groups = {};  ///< those of the list, and kHostListGroup
-  std::map<Place, std::uint64_t> broken_since = {};
+  std::map<NodeId, Host> hosts = {};                 ///< those of the list
+  std::map<GroupId, Group> groups = {};              ///< those of the list, and kHostListGroup
+  std::map<GroupId, std::uint32_t> called_off = {};  ///< moves, since one has succeeded
   std::map<Place, Trouble> troubles = {};
   std::map<Place, Move> moves = {};  ///< by their targets
 
  private:
   void take_report(NodeId host, const HostReport& report);
-  void note_broken();
+  void add_trouble(const Place& place, std::uint64_t before, bool is_broken);
+  void note_member(GroupId group, const SeenMember& member, std::uint64_t before);
   void note_troubles(std::uint64_t before, const Rules& rules);
 };
 

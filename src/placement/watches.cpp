@@ -50,7 +50,7 @@ void Watches::park(std::uint64_t id) {
   const auto found = watches_.find(id);
   if (found == watches_.end()) return;
   Watch& watch = found->second;
-  watch.parked_on = router_.pick(watch.request.group).host;
+  watch.parked_on = router_.pick(watch.request.group);
   site_.requests().ask(watch.parked_on,
                        runtime::Topic::watch,
                        base::encode_record(watch.request),
@@ -122,11 +122,11 @@ void Watches::take(NodeId from, const ParkRequest& request, runtime::HostRequest
     if (const auto call = found == parked_.end() ? nullptr : found->second.lock()) call->cancel();
     return reply(Bytes());
   }
-  const auto group = local_.usable({request.group});
+  const auto group = local_.usable(request.group);
   if (group == nullptr) return reply(Errc::no_leader);
   const auto call = std::make_shared<Parked>(site_);
   parked_[{from, request.id}] = call;
-  usable_at_[request.group] = site_.now();
+  watched_.insert(request.group);
   // A watch of this host has its place already.
   const auto own = from == site_.id() ? watches_.find(request.id) : watches_.end();
   auto place = own != watches_.end()
@@ -142,13 +142,10 @@ void Watches::take(NodeId from, const ParkRequest& request, runtime::HostRequest
 /// itself would.
 void Watches::review_replicas() {
   std::vector<std::shared_ptr<runtime::Group>> unfit;
-  std::erase_if(usable_at_, [&](auto& each) {
-    const auto group = site_.find(each.first);
+  std::erase_if(watched_, [&](GroupId id) {
+    const auto group = site_.find(id);
     if (group == nullptr || group->watches().is_empty()) return true;
-    const bool keeps_up = group->replica().driver().soft_state().leader &&
-                          group->status().behind_ticks() < site_.timeout_ticks();
-    if (keeps_up && local_.usable({each.first}) != nullptr) usable_at_.at(each.first) = site_.now();
-    if (site_.now() > each.second + site_.timeout_ticks()) unfit.push_back(group);
+    if (local_.usable(id) == nullptr) unfit.push_back(group);
     return false;
   });
   for (const auto& group : unfit)

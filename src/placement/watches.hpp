@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -61,7 +62,7 @@ class Watches {
   Router& router_;
   std::map<std::uint64_t, Watch> watches_;  // of this host's callers
   std::map<std::pair<NodeId, std::uint64_t>, std::weak_ptr<Parked>> parked_;  // at its replicas
-  std::map<GroupId, std::uint64_t> usable_at_;  // of the replicas that have any
+  std::set<GroupId> watched_;  // the replicas that have any
 };
 
 }  // namespace raftkit::placement

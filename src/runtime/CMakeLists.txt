@@ -1,6 +1,6 @@
 # This target also has the placement and the diagnosis of a cluster, which both the assembly and the simulator run.
 set(placement agent belonging founding coordinator disk_watch host_list local_calls placement plan plan_moves room router site spread state_streams survey sweeper
-              watches)
+              watches way)
 list(TRANSFORM placement REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/placement/\\0.cpp")
 set(control cluster_view problem_kinds problems report stakes)
 list(TRANSFORM control REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/control/\\0.cpp")

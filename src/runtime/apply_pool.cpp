@@ -20,18 +20,40 @@ bool is_restore(const ApplyPool::Job& job) {
   return std::holds_alternative<ApplyPool::Restore>(job);
 }
 
-/// Takes one restore, or the jobs before the next one. A blocked apply() must not count as a
-/// restore.
-std::vector<ApplyPool::Job> take_batch(std::vector<ApplyPool::Job>& jobs) {
-  const auto end = std::max(std::ranges::find_if(jobs, is_restore), jobs.begin() + 1);
-  if (end == jobs.end()) return std::exchange(jobs, {});
-  std::vector<ApplyPool::Job> batch(std::make_move_iterator(jobs.begin()),
-                                    std::make_move_iterator(end));
-  jobs.erase(jobs.begin(), end);
-  return batch;
+/// Removes the first `count` commands from `batch`, and returns them. `count` must not be 0.
+driver::ApplyBatch split_off(driver::ApplyBatch& batch, std::size_t count) {
+  const auto end = batch.commands.begin() + static_cast<std::ptrdiff_t>(count);
+  driver::ApplyBatch front;
+  front.commands.assign(std::make_move_iterator(batch.commands.begin()),
+                        std::make_move_iterator(end));
+  batch.commands.erase(batch.commands.begin(), end);
+  front.last = front.commands.back().id;
+  const auto own_end = std::ranges::upper_bound(batch.own, front.last);
+  front.own.assign(batch.own.begin(), own_end);
+  batch.own.erase(batch.own.begin(), own_end);
+  return front;
 }
 
 }  // namespace
+
+/// Takes one restore, or the jobs before the next one, up to the lane's number of commands. A
+/// blocked apply() must not count as a restore.
+std::vector<ApplyPool::Job> ApplyPool::Lane::take_turn() {
+  commands_ = 0;
+  auto end = jobs_.begin();
+  for (; end != jobs_.end() && !is_restore(*end) && commands_ < most_commands_; ++end) {
+    auto* batch = std::get_if<driver::ApplyBatch>(&*end);
+    if (batch == nullptr) continue;
+    if (commands_ + batch->commands.size() > most_commands_)
+      end = jobs_.emplace(end, split_off(*batch, most_commands_ - commands_));
+    commands_ += std::get<driver::ApplyBatch>(*end).commands.size();
+  }
+  end = std::max(end, jobs_.begin() + 1);
+  if (end == jobs_.end()) return std::exchange(jobs_, {});
+  std::vector<Job> turn(std::make_move_iterator(jobs_.begin()), std::make_move_iterator(end));
+  jobs_.erase(jobs_.begin(), end);
+  return turn;
+}
 
 ApplyPool::ApplyPool(std::size_t threads,
                      std::chrono::microseconds spin,
@@ -57,10 +79,13 @@ void ApplyPool::add_thread() {
 }
 
 void ApplyPool::tick(std::uint32_t overdue_ticks) {
-  if (width_ == 1) return;
   const std::lock_guard lock(mutex_);
+  overdue_ticks_ = overdue_ticks;
+  for (Lane* const lane : running_)
+    ++lane->ticks_;
+  if (width_ == 1) return;
   for (Lane* const lane : running_) {
-    if (lane->is_overdue_ || ++lane->ticks_ < overdue_ticks) continue;
+    if (lane->is_overdue_ || lane->ticks_ < overdue_ticks) continue;
     if (overdue_ == kMostSpareThreads) break;
     lane->is_overdue_ = true;
     ++overdue_;
@@ -154,7 +179,7 @@ ApplyPool::Lane* ApplyPool::take_next() {
 
 void ApplyPool::serve(std::size_t thread, std::unique_lock<std::mutex> lock) {
   while (Lane* const lane = take_next()) {
-    std::vector<Job> jobs = take_batch(lane->jobs_);
+    std::vector<Job> jobs = lane->take_turn();
     lane->state_ = Lane::State::running;
     lane->ticks_ = 0;
     lane->is_restoring_ = is_restore(jobs.front());
@@ -162,7 +187,8 @@ void ApplyPool::serve(std::size_t thread, std::unique_lock<std::mutex> lock) {
     running_.push_back(lane);
     if (scheduler_ != nullptr) {
       const TaskKind kind = lane->is_restoring_ ? TaskKind::restore : TaskKind::apply;
-      return scheduler_->run({kind, lane->group_}, [=, this, jobs = std::move(jobs)]() mutable {
+      const base::Scheduler::Task task{kind, lane->group_, lane->commands_};
+      return scheduler_->run(task, [=, this, jobs = std::move(jobs)]() mutable {
         std::unique_lock again(mutex_);
         run_taken(*lane, jobs, again);
         serve(thread, std::move(again));
@@ -175,6 +201,10 @@ void ApplyPool::serve(std::size_t thread, std::unique_lock<std::mutex> lock) {
 
 void ApplyPool::run_taken(Lane& lane, std::vector<Job>& jobs, std::unique_lock<std::mutex>& lock) {
   run(lane, jobs, lock);
+  if (lane.ticks_ > overdue_ticks_)
+    lane.most_commands_ = std::max(Lane::kFewestCommands, lane.commands_ / 2);
+  if (lane.commands_ == lane.most_commands_ && 2 * lane.ticks_ <= overdue_ticks_)
+    lane.most_commands_ *= 2;
   std::erase(running_, &lane);
   if (std::exchange(lane.is_restoring_, false)) --restores_;
   if (std::exchange(lane.is_overdue_, false)) --overdue_;

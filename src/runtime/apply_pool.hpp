@@ -26,6 +26,9 @@ namespace raftkit::runtime {
 /// spares, because its embedder may rely on one call at a time. The thread that writes
 /// snapshots gets spares in the same way, because it reads the embedder's SnapshotSource.
 ///
+/// A backlog is applied in turns that adapt their size, so that no turn is overdue. The applied
+/// index of a replica that catches up would otherwise stand still for minutes, as if it hung.
+///
 /// Thread-safe.
 class ApplyPool {
  public:
@@ -51,11 +54,16 @@ class ApplyPool {
     friend class ApplyPool;
     enum class State : std::uint8_t { idle, ready, running };
 
+    static constexpr std::size_t kFewestCommands = 64;
+
     virtual void work(std::vector<Job>& jobs) = 0;
+    [[nodiscard]] std::vector<Job> take_turn();
 
     GroupId group_;
     std::vector<Job> jobs_;
-    std::size_t writes_ = 0;  // on the writer's thread, or queued for it
+    std::size_t writes_ = 0;    // on the writer's thread, or queued for it
+    std::size_t commands_ = 0;  // of its present turn
+    std::size_t most_commands_ = kFewestCommands;
     State state_ = State::idle;
     std::uint32_t ticks_ = 0;  // for which it has been running
     bool is_restoring_ = false;
@@ -140,6 +148,7 @@ class ApplyPool {
   std::deque<Lane*> waiting_restores_;
   std::vector<Lane*> running_;  // on the pool's threads
   std::size_t overdue_ = 0;
+  std::uint32_t overdue_ticks_ = 0;
   std::size_t restores_ = 0;
   std::vector<std::size_t> idle_threads_;
   bool is_waking_ = false;       // a thread has been woken, and has not looked for a lane yet

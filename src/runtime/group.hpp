@@ -255,7 +255,11 @@ class Group final : private hub::ReplicaPorts,
   std::uint32_t ticks_until_resume_ = 0;  // of a state machine that lacks disk space
   base::Lacking state_lacks_ = base::Lacking::disk_space;
   std::uint32_t paused_timeouts_ = 0;
-  std::uint64_t room_for_voters_bytes_ = 0;  // for the log that absent voters need
+  /// They decide how much log the leader keeps for other members.
+  struct Sizes {
+    std::uint64_t room_bytes = std::numeric_limits<std::uint64_t>::max();
+    std::optional<std::uint64_t> state_bytes = 0;  // If it is empty, the save tells it.
+  } sizes_;
   std::vector<detail::Completion<error_code>> stop_done_;
   GroupStatus status_{*this};
   ApplyWorker apply_;  // last: its jobs use the others

@@ -105,17 +105,17 @@ void Group::on_restored(SnapshotMeta snapshot, Result<void> outcome) {
 }
 
 void Group::save_snapshot(const SnapshotMeta& snapshot) {
-  if (replica_->driver().retention().would_outrun_voter()) {
+  if (replica_->driver().retention().needs_sizes()) {
     const bool is_on_disk = replica_->driver().options().kind == StateMachineKind::on_disk;
     apply_.look([this, snapshot, is_on_disk](const Result<void>& state) {
-      const auto room = base::no_throw(Errc::state_machine_failed, [&]() -> Result<std::uint64_t> {
+      const auto sizes = base::no_throw(Errc::state_machine_failed, [&]() -> Result<Sizes> {
         const auto free = snapshots_->free_bytes();
-        if (!state || !free) return std::uint64_t{0};
-        if (!is_on_disk) return *free / 2;  // The save will tell the size of the state.
+        if (!state || !free) return Sizes();
+        if (!is_on_disk) return Sizes{*free / 2, std::nullopt};
         const auto source = capture_now(snapshot);
-        return std::min(*free / 2, source ? (*source)->state_bytes() : 0);
+        return Sizes{*free / 2, source ? (*source)->state_bytes() : 0};
       });
-      in_strand([this, room] { room_for_voters_bytes_ = room ? *room : 0; });
+      in_strand([this, sizes] { sizes_ = sizes ? *sizes : Sizes(); });
     });
   }
   apply_.save(snapshot);
@@ -125,10 +125,8 @@ void Group::on_saved(SnapshotMeta snapshot, Result<void> outcome) {
   if (tracer_ != nullptr) tracer_->on_saved(snapshot, outcome);
   in_strand([this, snapshot = std::move(snapshot), outcome = std::move(outcome)] {
     if (!outcome) log_.write_failed_save(snapshot, outcome.error(), replica_->driver().retention());
-    const bool is_on_disk = driver().options().kind == StateMachineKind::on_disk;
-    driver().retention().schedule().set_worth(
-        is_on_disk ? room_for_voters_bytes_
-                   : std::min(room_for_voters_bytes_, apply_.saved_bytes()));
+    driver().retention().schedule().set_sizes(sizes_.room_bytes,
+                                              sizes_.state_bytes.value_or(apply_.saved_bytes()));
     driver().snapshot_saved(snapshot, outcome);
   });
 }

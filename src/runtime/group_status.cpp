@@ -85,10 +85,6 @@ void GroupStatus::publish() {
     update_status(status_, driver, raft);
   }
   if (status_.relies_on_witness != relied_on_witness) group_.log().write_reliance(status_);
-  if (status_.applied >= goal_) {
-    goal_ = std::max(status_.commit, status_.leader_commit);
-    goal_set_at_ = now();
-  }
   if (!std::exchange(has_news_, false)) return;
   note_change();
   observers_.notify(status_);

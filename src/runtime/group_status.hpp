@@ -26,10 +26,6 @@ class GroupStatus {
   [[nodiscard]] const NodeStatus& latest() const { return status_; }
   /// Returns for how long the replica has had the same faults and voters, and a leader or none.
   [[nodiscard]] std::uint64_t unchanged_ticks() const { return now() - changed_at_; }
-  /// Returns for how long it has known of a committed entry that it has not applied.
-  [[nodiscard]] std::uint64_t behind_ticks() const {
-    return status_.applied < goal_ ? now() - goal_set_at_ : 0;
-  }
   /// Any thread.
   [[nodiscard]] NodeStatus copy() const {
     const std::lock_guard lock(mutex_);
@@ -49,8 +45,6 @@ class GroupStatus {
   bool has_news_ = false;
   std::optional<Condition> condition_;
   std::uint64_t changed_at_ = 0;
-  Index goal_;
-  std::uint64_t goal_set_at_ = 0;
 };
 
 }  // namespace raftkit::runtime

@@ -107,7 +107,7 @@ void GroupWatches::check_touch() {
       own.soft_state().leader &&
       (hosted == nullptr || hosted->has_quorum(hub::HostedReplica::Self::included));
   ticks_out_of_touch_ = is_in_touch ? 0 : ticks_out_of_touch_ + 1;
-  if (std::max(ticks_out_of_touch_, group_.status().behind_ticks()) >
+  if (std::max(ticks_out_of_touch_, own.distances().ticks_behind()) >
       own.options().request_timeout_ticks)
     return end_all(Errc::no_leader);
   if (!is_in_touch || group_.replica().state() != hub::Replica::State::awake ||

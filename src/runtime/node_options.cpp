@@ -193,8 +193,6 @@ driver::DriverOptions driver_options(const NodeOptions& given,
                        .snapshot_bytes = given.snapshot_bytes,
                        .retained_entries = given.retained_entries,
                        .retained_bytes = given.retained_bytes,
-                       .transfer_retained_entries = driver::saturated_product(
-                           driver::Snapshotter::kTransferFactor, given.snapshot_count),
                        .max_retained_bytes = given.max_retained_bytes};
   return options;
 }

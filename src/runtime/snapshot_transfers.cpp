@@ -1,5 +1,6 @@
 #include "runtime/snapshot_transfers.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -9,10 +10,50 @@
 
 namespace raftkit::runtime {
 
+namespace {
+
+/// Tells the driver how far the transport has read.
+class Counted final : public SnapshotSource {
+ public:
+  Counted(std::unique_ptr<SnapshotSource> inner, Group& group, NodeId peer)
+      : inner_(std::move(inner)),
+        engine_(group.engine()),
+        group_(group.weak_from_this()),
+        peer_(peer) {}
+
+  [[nodiscard]] const SnapshotMeta& meta() const override { return inner_->meta(); }
+  [[nodiscard]] bool is_prepared() const override { return inner_->is_prepared(); }
+  void prepare() override { inner_->prepare(); }
+  [[nodiscard]] std::uint64_t state_bytes() const override { return inner_->state_bytes(); }
+  Result<std::size_t> read(std::span<std::byte> buffer) override {
+    auto count = inner_->read(buffer);
+    if (!count) return count;
+    read_bytes_ += *count;
+    const std::uint64_t left = std::max(state_bytes(), read_bytes_) - read_bytes_;
+    // The group must not end on a thread of the transport, so only the strand may own it.
+    engine_.in_strand({nullptr, [weak = group_, peer = peer_, left] {
+                         if (const auto group = weak.lock())
+                           group->driver().snapshot_advanced(peer, left);
+                       }});
+    return count;
+  }
+
+ private:
+  std::unique_ptr<SnapshotSource> inner_;
+  Engine& engine_;
+  std::weak_ptr<Group> group_;
+  NodeId peer_;
+  std::uint64_t read_bytes_ = 0;
+};
+
+}  // namespace
+
 void SnapshotTransfers::send(Envelope request, SnapshotGate::Source source) {
   auto guarded = base::no_throw(Errc::state_machine_failed, [&] {
-    if (source) std::get<SnapshotRequest>(request.message).state_bytes = (*source)->state_bytes();
-    return gate_->guard(std::move(source));
+    if (!source) return std::move(source);
+    std::get<SnapshotRequest>(request.message).state_bytes = (*source)->state_bytes();
+    return gate_->guard(
+        std::make_unique<Counted>(*std::move(source), group_, hub::receiver_of(request)));
   });
   group_.in_strand([this, request = std::move(request), guarded = std::move(guarded)]() mutable {
     begin(std::move(request), std::move(guarded));

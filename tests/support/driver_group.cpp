@@ -20,8 +20,7 @@ DriverGroup::DriverGroup(Options options) {
     own.snapshots = {.snapshot_count = 1'000'000,
                      .snapshot_bytes = 1'000'000'000,
                      .retained_entries = 2,
-                     .retained_bytes = 0,
-                     .transfer_retained_entries = 100};
+                     .retained_bytes = 0};
     options.tune(own);
     auto member = std::make_unique<Member>();
     InitialState initial = bootstrapped(membership);

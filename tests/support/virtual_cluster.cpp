@@ -114,8 +114,9 @@ struct VirtualHost::Run {
                {std::chrono::microseconds(100),
                 [&host](Task task) {
                   if (task.kind == Task::Kind::wake_up) return SimTime(0);
-                  return task.kind == Task::Kind::apply ? SimTime(milliseconds(1))
-                                                        : host.troubles.write_time;
+                  if (task.kind != Task::Kind::apply) return host.troubles.write_time;
+                  return milliseconds(1) +
+                         host.troubles.command_time * static_cast<std::int64_t>(task.commands);
                 },
                 [&host](Task task) {
                   host.files_->work();

@@ -37,6 +37,7 @@ class VirtualHost {
     bool is_stuck = false;  ///< Its state machines do nothing.
     bool can_set_aside = true;
     SimTime write_time = milliseconds(1);
+    SimTime command_time{0};                   ///< for applying one
     SimTime snapshot_time = milliseconds(10);  ///< for storing one that it has received
   };
   /// What the disk of a stopped host holds.

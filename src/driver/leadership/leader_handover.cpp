@@ -6,6 +6,7 @@
 
 #include "core/quorum.hpp"
 #include "driver/options.hpp"
+#include "driver/reports/distances.hpp"
 #include "driver/reports/report_exchange.hpp"
 
 namespace raftkit::driver {
@@ -83,18 +84,44 @@ LeaderHandover::LeaderHandover(const DriverOptions& options,
                                RawNode& node,
                                Ports& ports,
                                const std::set<NodeId>& connected,
-                               const ReportExchange& reports)
+                               const Others& others)
     : options_(options),
       node_(node),
       ports_(ports),
       connected_(connected),
-      reports_(reports),
+      reports_(others.reports),
+      distances_(others.distances),
       log_(options.stall_timeout_ticks),
       state_machine_(options.stall_timeout_ticks) {}
 
+/// Returns the time of Ports::now() after so many election timeouts.
+std::uint64_t LeaderHandover::in_timeouts(std::uint64_t count) const {
+  return ports_.now() +
+         count * options_.raft.election_timeout_ticks * options_.tick_milliseconds * 1'000'000;
+}
+
+/// A failed attempt holds all proposals for an election timeout, so the pause after it doubles from
+/// 8 to 512 of them.
 void LeaderHandover::transfer_to(NodeId target) {
-  ++transfers_[target];
+  Tries& tries = transfers_[target];
+  tries.pause_ends_at = in_timeouts(std::uint64_t{8} << std::min<std::int64_t>(tries.count++, 6));
   node_.transfer_leadership(target);
+}
+
+void LeaderHandover::leave_to(NodeId target) {
+  if (ports_.now() < may_leave_at_ || !reports_.health_of(target).works()) return;
+  may_leave_at_ = in_timeouts(3);
+  transfer_to(target);
+}
+
+bool LeaderHandover::is_good_successor(NodeId voter) const {
+  const auto tries = transfers_.find(voter);
+  if (tries != transfers_.end() && ports_.now() < tries->second.pause_ends_at) return false;
+  if (!connected_.contains(voter) || !distances_.is_current(voter) || !distances_.is_quick(voter))
+    return false;
+  const RaftStatus status = node_.status();
+  return !status.transfer_target && !status.membership->is_joint() &&
+         status.membership->is_voter(voter) && !status.membership->is_witness(voter);
 }
 
 void LeaderHandover::report_fitness(const Membership& members) {
@@ -105,9 +132,11 @@ void LeaderHandover::report_fitness(const Membership& members) {
 /// Node 1 has a full disk, and its messages do not reach node 2, which has the whole log. Node 2
 /// would look best at every attempt: its host's beats arrive, and the quorum check that ends a
 /// failed transfer forgets which voters have answered.
-std::pair<std::int64_t, Index> LeaderHandover::rank(const ProgressStatus& voter) const {
+std::tuple<std::int64_t, bool, Index> LeaderHandover::rank(const ProgressStatus& voter) const {
   const auto failed = transfers_.find(voter.node);
-  return {failed == transfers_.end() ? 0 : -failed->second, voter.match};
+  return {failed == transfers_.end() ? 0 : -failed->second.count,
+          distances_.is_near(voter.node),
+          voter.match};
 }
 
 std::optional<NodeId> LeaderHandover::best_successor(const Membership* after) const {
@@ -137,20 +166,27 @@ std::optional<NodeId> LeaderHandover::successor_among(const std::set<NodeId>& wr
     return !status.membership->is_voter(each.node) || each.witness || !can_write(each.node) ||
            !reports_.health_of(each.node).has_state();
   });
+  return best_of(status.progress);
+}
+
+std::optional<NodeId> LeaderHandover::best_of(const std::vector<ProgressStatus>& voters) const {
   const auto best = std::ranges::max_element(
-      status.progress, {}, [this](const ProgressStatus& each) { return rank(each); });
-  return best == status.progress.end() ? std::nullopt : std::optional(best->node);
+      voters, {}, [this](const ProgressStatus& each) { return rank(each); });
+  return best == voters.end() ? std::nullopt : std::optional(best->node);
 }
 
 void LeaderHandover::tick(const View& view, const Writes& writes) {
   const bool is_leader = node_.soft_state().role == Role::leader;
-  if (!is_leader) transfers_.clear();
+  if (!is_leader) {
+    transfers_.clear();
+    may_leave_at_ = 0;
+  }
   if (is_leader && view.is_stopping) leave_before_stop();
   const bool leads = is_leader && view.takes_requests;
   if (leads && view.is_log_full && view.now % options_.raft.election_timeout_ticks == 0)
     leave_full_disk();
   if (is_unsound_) update_hold_back();
-  if (leads && is_unsound_) leave_damage(view.now);
+  if (leads && is_unsound_) leave_damage();
   watch_workers(view, writes);
   watch_quorum(writes);
   if (leads && (log_.is_late() || state_machine_.is_late())) {
@@ -257,14 +293,13 @@ void LeaderHandover::update_hold_back() {
   node_.hold_back(is_stalled() || (is_unsound_ && node_.soft_state().leader));
 }
 
-/// Members of an older release may be damaged too, and decline, so each gets its turn.
-void LeaderHandover::leave_damage(std::uint64_t now) {
-  if (now < next_unsound_attempt_) return;
-  auto successors = working(possible_successors(node_.status(), connected_, false));
-  if (successors.empty()) return;
-  std::ranges::sort(successors);
-  next_unsound_attempt_ = now + 3 * std::uint64_t{options_.raft.election_timeout_ticks};
-  node_.transfer_leadership(successors[unsound_attempts_++ % successors.size()]);
+void LeaderHandover::leave_damage() {
+  RaftStatus status = node_.status();
+  const auto successors = working(possible_successors(status, connected_, false));
+  std::erase_if(status.progress, [&](const ProgressStatus& each) {
+    return std::ranges::count(successors, each.node) == 0;
+  });
+  if (const auto best = best_of(status.progress)) leave_to(*best);
 }
 
 void LeaderHandover::leave_stall(const Writes& writes) {
@@ -306,18 +341,17 @@ void LeaderHandover::leave_slow_disk() {
   // A disk that has finished nothing meanwhile may hang only once. leave_stall() deals with that.
   const bool is_second = ++lag_.ticks == timeout && lag_.was_slow;
   const bool has_queued = lag_.ticks == 2 * timeout && log_.waited() < lag_.ticks;
-  if (!(is_second || has_queued) || status.transfer_target) return;
-  const auto successors = working(possible_successors(status, connected_, true));
-  if (successors.empty()) return;
-  ++slow_handovers_;
-  hand_over(successors.front(), StallReport::Part::log, timeout);
+  if (!is_second && !has_queued) return;
+  for (const NodeId successor : possible_successors(status, connected_, true)) {
+    if (is_good_successor(successor)) return hand_over(successor, StallReport::Part::log, timeout);
+  }
 }
 
 void LeaderHandover::hand_over(NodeId successor,
                                StallReport::Part part,
                                std::uint64_t waited_ticks) {
   ports_.own().observe_stall({part, StallReport::Stage::handing_over, waited_ticks, successor});
-  node_.transfer_leadership(successor);
+  transfer_to(successor);
 }
 
 }  // namespace raftkit::driver

@@ -6,7 +6,7 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <utility>
+#include <tuple>
 
 #include "raftkit/raw_node.hpp"
 
@@ -16,11 +16,13 @@
 
 namespace raftkit::driver {
 
+class Distances;
 struct DriverOptions;
 class ReportExchange;
 
-/// Moves the leadership away from a disk that is full, hung or slow, from a stalled or damaged
-/// state machine, and from a node that is stopping. A leader never steps down without a successor:
+/// Begins each transfer that a leader decides on. It moves the leadership to a wanted leader, and
+/// away from a disk that is full, hung or slow, from a stalled or damaged state machine, and from a
+/// node that is stopping. A leader never steps down without a successor:
 /// if no other voter can be elected, the group is no better off without a leader.
 ///
 /// Owner: driver.
@@ -36,11 +38,17 @@ class LeaderHandover {
     bool has_witness = false;
   };
 
+  /// What is known about the other members.
+  struct Others {
+    const ReportExchange& reports;
+    const Distances& distances;
+  };
+
   LeaderHandover(const DriverOptions& options,
                  RawNode& node,
                  Ports& ports,
                  const std::set<NodeId>& connected,
-                 const ReportExchange& reports);
+                 const Others& others);
 
   void on_written() { log_.on_progress(); }
   void on_applied() { state_machine_.on_progress(); }
@@ -48,6 +56,10 @@ class LeaderHandover {
   void tick(const View& view, const Writes& writes);
   /// Starts a transfer. If this node remains the leader, it prefers other voters from then on.
   void transfer_to(NodeId target);
+  /// The same for a leader that cannot go on. It makes one attempt in three election timeouts.
+  void leave_to(NodeId target);
+  /// Returns whether the voter is worth a transfer for balance, or away from a slow disk. (C8)
+  [[nodiscard]] bool is_good_successor(NodeId voter) const;
   /// The core chooses the successor of a leader that is being removed, so it must know which
   /// members work. (C4)
   void report_fitness(const Membership& members);
@@ -64,10 +76,6 @@ class LeaderHandover {
     return is_unsound_ || log_.is_stalled() || state_machine_.is_late();
   }
   [[nodiscard]] bool is_stalled() const { return log_.is_stalled() || state_machine_.is_stalled(); }
-  /// Returns the ticks for which the log or the state machine has finished none of its work.
-  [[nodiscard]] std::uint64_t longest_wait() const {
-    return std::max(log_.waited(), state_machine_.waited());
-  }
   [[nodiscard]] bool is_log_stalled() const { return log_.is_stalled(); }
   /// Returns whether this leader cannot commit, because too few voters can write (C5).
   [[nodiscard]] bool is_blocked() const;
@@ -75,8 +83,6 @@ class LeaderHandover {
   [[nodiscard]] bool is_replaceable() const { return is_blocked() && may_have_successor_; }
   /// Returns whether it has been blocked since this node became the leader.
   [[nodiscard]] bool was_blocked() const { return blocked_in_ == node_.term(); }
-  /// Returns how often this member has handed over because its disk was slow.
-  [[nodiscard]] std::uint64_t slow_handovers() const { return slow_handovers_; }
 
  private:
   /// The attempts of a leader whose log or state machine is late.
@@ -85,6 +91,11 @@ class LeaderHandover {
     std::uint64_t pause_ticks = 0;      // until the next round
     std::set<NodeId> tried;             // in this round
   };
+  /// The transfers to one voter since this node became the leader.
+  struct Tries {
+    std::int64_t count = 0;
+    std::uint64_t pause_ends_at = 0;  // as Ports::now(), which goes on while the group sleeps
+  };
   /// The wait for the leader's disk to store what a follower has stored.
   struct Lag {
     Index goal;
@@ -92,14 +103,16 @@ class LeaderHandover {
     bool was_slow = false;  // in the previous wait
   };
 
-  [[nodiscard]] std::pair<std::int64_t, Index> rank(const ProgressStatus& voter) const;
+  [[nodiscard]] std::tuple<std::int64_t, bool, Index> rank(const ProgressStatus& voter) const;
+  [[nodiscard]] std::uint64_t in_timeouts(std::uint64_t count) const;
+  [[nodiscard]] std::optional<NodeId> best_of(const std::vector<ProgressStatus>& voters) const;
   void watch_workers(const View& view, const Writes& writes);
   void watch_quorum(const Writes& writes);
   [[nodiscard]] std::vector<NodeId> working(std::vector<NodeId> members) const;
   void update_hold_back();
   void leave_before_stop();
   void leave_full_disk();
-  void leave_damage(std::uint64_t now);
+  void leave_damage();
   void leave_stall(const Writes& writes);
   void leave_slow_disk();
   void hand_over(NodeId successor, StallReport::Part part, std::uint64_t waited_ticks);
@@ -109,18 +122,17 @@ class LeaderHandover {
   Ports& ports_;
   const std::set<NodeId>& connected_;
   const ReportExchange& reports_;
+  const Distances& distances_;
   StallWatch log_;
   StallWatch state_machine_;
-  std::map<NodeId, std::int64_t> transfers_;  // by target, since this node became the leader
+  std::map<NodeId, Tries> transfers_;
+  std::uint64_t may_leave_at_ = 0;  // as Ports::now()
   Attempts attempts_;
   Lag lag_;
-  std::uint64_t slow_handovers_ = 0;
   std::uint32_t blocked_ticks_ = 0;  // up to an election timeout
   std::optional<Term> blocked_in_;
   bool may_have_successor_ = false;
   bool is_unsound_ = false;
-  std::uint32_t unsound_attempts_ = 0;
-  std::uint64_t next_unsound_attempt_ = 0;  // in ticks
 };
 
 }  // namespace raftkit::driver

@@ -190,22 +190,21 @@ std::vector<LogRetention::Need> LogRetention::needs_of_voters() const {
   return needs;
 }
 
-bool LogRetention::would_outrun_voter() const {
+bool LogRetention::needs_sizes() const {
+  if (schedule_.has_transfers()) return true;
   const Index keep_from = schedule_.keep_from(state_.dispatched().last.index);
   return std::ranges::any_of(needs_of_voters(),
                              [keep_from](const Need& need) { return need.earliest < keep_from; });
 }
 
 void LogRetention::follow_transfers(Index snapshot) {
-  // A host whose log is over its limit does not wait long for a follower that makes no progress.
-  const bool is_patient = next_cut_ == Index{0};
   const RaftStatus status = state_.status();
   for (const NodeId peer : schedule_.catching_up()) {
     const auto follower = std::ranges::find(status.progress, peer, &ProgressStatus::node);
     if (follower == status.progress.end() || follower->match >= snapshot) {
       schedule_.forget(peer);
     } else {
-      schedule_.follow(peer, follower->match, is_patient && state_.is_connected(peer));
+      schedule_.follow(peer, follower->match, state_.is_connected(peer));
     }
   }
 }

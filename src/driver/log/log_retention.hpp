@@ -57,9 +57,9 @@ class LogRetention {
   [[nodiscard]] const SnapshotMeta& offered() const { return offered_; }
   /// Returns whether a follower cannot catch up until a snapshot has been saved.
   [[nodiscard]] bool is_snapshot_awaited() const { return schedule_.is_awaited(); }
-  /// Returns whether the next compaction would drop entries that a voter lacks. The schedule then
-  /// needs Snapshotter::set_worth().
-  [[nodiscard]] bool would_outrun_voter() const;
+  /// Returns whether the next compaction concerns entries that a voter or the receiver of a
+  /// snapshot lacks. The schedule then needs Snapshotter::set_sizes().
+  [[nodiscard]] bool needs_sizes() const;
   [[nodiscard]] bool is_busy() const { return files_.is_busy(); }
   [[nodiscard]] bool has_callers() const { return !waiters_.empty(); }
 

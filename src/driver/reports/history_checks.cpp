@@ -77,9 +77,10 @@ bool HistoryChecks::has_joined_with_other_founders(const MemberReport& report) c
 /// Node 3 returns to an image in which its log ends with the entries of a deposed leader. The
 /// heartbeat relies on the later acknowledgements of node 3, and would commit those entries.
 bool HistoryChecks::finds_own_loss(NodeId peer, const MemberReport& report, Index commit) {
-  if (!report.history || report.term < state_.term() || !state_.membership()->contains(peer))
-    return false;
+  if (!report.history || report.term < state_.term()) return false;
   core::History own = history();
+  if (!state_.membership()->contains(peer) && core::find_difference(own, *report.history))
+    return false;
   if (commit <= own.settled || commit > node_.status().last)
     return false;  // The core sees the latter.
   own.settled = commit;

@@ -139,11 +139,15 @@ void ReportExchange::forget(Peer& peer) {
 
 void ReportExchange::tick_leader() {
   const bool measures = state_.now() % state_.options().raft.election_timeout_ticks == 0;
+  constexpr std::uint64_t timeouts_without_bytes = 30;
+  const std::uint64_t patience =
+      timeouts_without_bytes * state_.options().raft.election_timeout_ticks;
   const bool prepares_snapshot = retention_.is_snapshot_awaited() && retention_.files().is_saving();
   std::optional<std::uint32_t> longest;
   for (Peer& peer : peers_) {
-    const SnapshotNews news{sends_.is_running(peer.id) || prepares_snapshot,
-                            sends_.lasting_error(peer.id)};
+    const SnapshotNews news{
+        sends_.is_on_its_way(peer.id, state_.now(), patience) || prepares_snapshot,
+        sends_.lasting_error(peer.id)};
     if (std::exchange(peer.snapshot, news) != news) await(peer, Awaited::confirmation);
     if (measures) await(peer, Awaited::echo);
     if (peer.known) outdate(*peer.known, state_);
@@ -358,9 +362,8 @@ bool ReportExchange::take_echo(Peer& peer, const Envelope& envelope, std::uint64
 
 void ReportExchange::remember(Peer& peer, const MemberReport& report) {
   const std::optional<Known> before = peer.known;
-  const bool progresses = !before || report.health.applied > before->health.applied ||
-                          report.health.awaits_snapshot ||
-                          report.health.condition == Condition::busy;
+  const bool progresses =
+      !before || report.health.applied > before->health.applied || report.health.awaits_snapshot;
   peer.known = {report.health,
                 report.max_payload_bytes,
                 report.lease_nanoseconds,
@@ -441,6 +444,11 @@ const ReportExchange::Known* ReportExchange::find(NodeId peer) const {
 bool ReportExchange::awaits_time_of(NodeId peer) const {
   const auto found = std::ranges::find(peers_, peer, &Peer::id);
   return found == peers_.end() || found->has_later_time || (!found->known && !is_unchecked(*found));
+}
+
+bool ReportExchange::shares_history(NodeId peer) const {
+  const auto found = std::ranges::find(peers_, peer, &Peer::id);
+  return found != peers_.end() && found->committed.has_value();
 }
 
 bool ReportExchange::is_ignored(NodeId peer) const {

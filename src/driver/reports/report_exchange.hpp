@@ -38,6 +38,11 @@ class ReportExchange {
     std::uint64_t heard_at = 0;       ///< in ticks
     std::uint64_t progressed_at = 0;  ///< when it last showed that it is catching up
     bool has_verdict = false;
+
+    /// A restore shows no progress, so a caller's move also waits for a member that is busy. (C2)
+    [[nodiscard]] std::uint64_t awaited_at() const {
+      return health.condition == Condition::busy ? heard_at : progressed_at;
+    }
   };
 
   /// Hears at once of what must not wait for a tick.
@@ -90,6 +95,8 @@ class ReportExchange {
   [[nodiscard]] const Known* find(NodeId peer) const;
   /// Returns whether the peer may have a later cluster time that this member has yet to take.
   [[nodiscard]] bool awaits_time_of(NodeId peer) const;
+  /// Returns whether the peer has reported a history that agrees with this member's.
+  [[nodiscard]] bool shares_history(NodeId peer) const;
   /// Returns whether the messages of `peer` are ignored (H2).
   [[nodiscard]] bool is_ignored(NodeId peer) const;
   [[nodiscard]] std::size_t differing_peers() const {

@@ -178,8 +178,7 @@ void MembershipRequests::promote(NodeId learner,
       return propose_promotion(learner, std::move(done), replaced);
     if (promotions_.size() >= most_promotions)
       return proposals_.refuse(std::move(done), Errc::overloaded);
-    promotions_.push_back(
-        {learner, std::move(done), commit, state_.now(), replaced, state_.applied_index()});
+    promotions_.push_back({learner, std::move(done), commit, state_.now(), replaced});
     requests_.ask_for_progress(learner);
   });
 }
@@ -225,6 +224,16 @@ void MembershipRequests::tick_promotions() {
     requests_.ask_for_progress(learner);
 }
 
+/// A state machine at its limit never makes up for the time of its snapshot, so the goal outlasts
+/// the attempt.
+bool MembershipRequests::has_reached_goal(NodeId learner) {
+  std::erase_if(goals_,
+                [this](const auto& each) { return !state_.membership()->is_learner(each.first); });
+  const Index goal = goals_.try_emplace(learner, state_.applied_index()).first->second;
+  const ReportExchange::Known* known = reports_.find(learner);
+  return known == nullptr || known->health.works_up_to(goal);
+}
+
 /// Only a message that arrives after the request counts: a learner that is frozen would hold up the
 /// group as a voter, however much it has stored.
 void MembershipRequests::note_progress(const Envelope& envelope) {
@@ -239,7 +248,7 @@ void MembershipRequests::note_progress(const Envelope& envelope) {
   }
   erase_over(promotions_, [&](Promotion& each) {
     if (!is_sender(each) || reached < each.goal) return false;
-    if (known != nullptr && (envelope.report.empty() || !known->health.works_up_to(each.applied)))
+    if (!has_reached_goal(each.learner) || (known != nullptr && envelope.report.empty()))
       return false;
     propose_promotion(each.learner, std::move(each.handler), each.replaced);
     return true;

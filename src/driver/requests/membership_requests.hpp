@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "driver/driver_state.hpp"
@@ -50,6 +51,9 @@ class MembershipRequests {
   void remove(NodeId member, ProposeHandler handler);
   /// Returns whether the leader may append what another member has checked and forwarded.
   [[nodiscard]] bool are_still_valid(const SmallVector<Proposal, 1>& proposals) const;
+  /// Returns whether a learner whose log keeps up has the state for a promotion (C1). The first
+  /// call sets its goal.
+  [[nodiscard]] bool has_reached_goal(NodeId learner);
   void note_progress(const Envelope& envelope);
   void tick_resignations();
   void tick_promotions();
@@ -70,7 +74,6 @@ class MembershipRequests {
     Index goal;
     std::uint64_t began = 0;  // in ticks
     std::optional<NodeId> replaced;
-    Index applied;  // by this node when the wait began
   };
 
   template <class Next>
@@ -88,6 +91,7 @@ class MembershipRequests {
   const Ports& ports_;
   std::vector<Resignation> resignations_;
   std::vector<Promotion> promotions_;
+  std::map<NodeId, Index> goals_;  // for the states of the learners
 };
 
 }  // namespace raftkit::driver

@@ -48,15 +48,13 @@ void MembershipUpkeep::promote_learners() {
   if (!state_.leads() || state_.refusal()) return;
   const RaftStatus status = node_.status();
   const auto goal = std::exchange(promotion_goal_, status.commit);
-  const Index applied = std::exchange(applied_goal_, state_.applied_index());
   if (!goal || status.membership->is_joint()) return;
   for (const ProgressStatus& progress : status.progress) {
     // One that died with a complete log would hold up the others all the same.
     const bool is_there =
         progress.state == ProgressState::replicate && state_.is_connected(progress.node);
     if (!progress.learner || !is_there || progress.match < *goal) continue;
-    const ReportExchange::Known* known = reports_.find(progress.node);
-    if (known != nullptr && !known->health.works_up_to(applied)) continue;
+    if (!membership_requests_.has_reached_goal(progress.node)) continue;
     return static_cast<void>(node_.propose_membership_change(
         {.steps = {{MemberOperation::make_voter, {progress.node}, true}}}));
   }

@@ -51,7 +51,6 @@ class MembershipUpkeep {
   const ReportExchange& reports_;
   Ports& ports_;
   std::optional<Index> promotion_goal_;  // committed when the present round of promotions began
-  Index applied_goal_;                   // applied here at that time
   std::uint64_t next_conversion_ = 0;    // in ticks; 0: none was asked for
 };
 

@@ -182,9 +182,10 @@ bool ReplicaMoves::deserves_time(NodeId learner) {
 
   requests_.ask_for_progress(learner);
   if (const ReportExchange::Known* known = reports_.find(learner)) {
-    if (known->health.awaits_snapshot) rival->since = now;
+    if (known->health.awaits_snapshot)
+      *rival = {learner, state_.applied_index(), now, rival->last_progress, now};
     if (!known->health.works_up_to(rival->goal))
-      rival->last_progress = std::max(rival->last_progress, known->progressed_at);
+      rival->last_progress = std::max(rival->last_progress, known->awaited_at());
   } else if (state_.is_connected(learner)) {
     // Without reports, only a leader sees that it has caught up.
     const auto has_caught_up = [&](const ProgressStatus& each) {
@@ -211,7 +212,7 @@ void ReplicaMoves::promote(Move& move, NodeId learner, const Member* source) {
         known->heard_at > move.began)
       return finish(move, code);
     // A snapshot may take any time. An older release does not say whether it gets one.
-    const bool progresses = known == nullptr || known->progressed_at > move.last_progress;
+    const bool progresses = known == nullptr || known->awaited_at() > move.last_progress;
     if (code == Errc::not_caught_up && state_.is_connected(learner) && progresses)
       return end_step(move, {});
     after_change(move)(code, proposed);

@@ -194,6 +194,7 @@ void SimCluster::finish() {
   }
   if (world_.has_lost_last_copy || (options_.damage && faults_.has_left_model())) return;
   if (ends_with_returns(options_)) return returns_.run();
+  if (options_.placed && !options_.command && !faults_.has_left_model()) lasting_.run();
   if (options_.seed % 4 == 0 && !options_.placed) recovery.force_new_group();
   if (options_.damage && options_.seed % 4 == 2) damage_all_copies(world_, world_.group({}));
   if (options_.damage && options_.seed % 4 == 3) remove_last_copy(world_, world_.group({}));

@@ -8,6 +8,7 @@
 #include "testing/simulation/sim_clients.hpp"
 #include "testing/simulation/sim_faults.hpp"
 #include "testing/simulation/sim_images.hpp"
+#include "testing/simulation/sim_lasting_faults.hpp"
 #include "testing/simulation/sim_placement.hpp"
 #include "testing/simulation/sim_returns.hpp"
 
@@ -46,6 +47,7 @@ class SimCluster {
   SimFaults faults_{world_, operator_};
   SimImages images_{world_, faults_, operator_};
   SimReturns returns_{world_, images_};
+  SimLastingFaults lasting_{world_, faults_};
   std::optional<SimPlacement> placement_;
   std::deque<SimClients> clients_;
   std::optional<SimBackup> backup_;

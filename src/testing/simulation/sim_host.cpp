@@ -7,6 +7,7 @@
 #include "driver/recovery.hpp"
 #include "testing/simulation/sim_clients.hpp"
 #include "testing/simulation/sim_images.hpp"
+#include "testing/simulation/sim_lasting_faults.hpp"
 #include "testing/simulation/sim_placement.hpp"
 
 namespace raftkit::testing {
@@ -361,7 +362,10 @@ SimTime SimHost::begin(Task task) {
     case Task::Kind::background:
       return disk_time() / 4;
     case Task::Kind::apply:
-      return between(world_.random, microseconds(10), world_.settings.apply_delay);
+      return between(world_.random, microseconds(10), world_.settings.apply_delay) +
+             (world_.lasting == nullptr ? SimTime(0)
+                                        : world_.lasting->time_per_command(task.group) *
+                                              static_cast<std::int64_t>(task.commands));
     case Task::Kind::restore: {
       reach(SimMoment::restore);
       const SimTime reading = disk_time();

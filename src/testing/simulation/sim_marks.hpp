@@ -159,6 +159,7 @@ inline constexpr auto kMarks = std::to_array<std::string_view>({
     "images: own disks back",
     "images: proof of a loss without reports",
     "images: voters changed since",
+    "lasting: a busy group has moved",
     "leader: elected during a joint phase",
     "leader: elected with committed entries not applied",
     "leader: elected with entries that nobody committed",

@@ -6,6 +6,7 @@
 
 #include "testing/simulation/sim_host.hpp"
 #include "testing/simulation/sim_images.hpp"
+#include "testing/simulation/sim_lasting_faults.hpp"
 #include "testing/simulation/sim_placement.hpp"
 #include "testing/simulation/sim_replica.hpp"
 
@@ -160,6 +161,7 @@ void SimReplica::on_applied(const driver::ApplyBatch& batch) {
   if (!checks().is_off()) group_->time.applied(batch);
   has_had_state_ = true;
   if (world_.images != nullptr) world_.images->on_applied(*this, batch);
+  if (world_.lasting != nullptr) world_.lasting->on_applied(group_->id, batch);
   if (!batch.own.empty()) members_changed_at_ = world_.now();
   note("applied", batch.last.index.value, batch.last.term.value);
 }

@@ -37,6 +37,8 @@ class SimTap : public TransportHandler {
   virtual void stores_snapshot_content() const {}
   /// Returns how long a receiver takes to make a snapshot durable.
   [[nodiscard]] virtual SimTime snapshot_time() { return milliseconds(200); }
+  /// Returns the size of a slow snapshot's chunks, of which each takes seconds, or else 0.
+  [[nodiscard]] virtual std::size_t slow_chunk_bytes(GroupId /*group*/) const { return 0; }
 
  protected:
   TransportHandler* engine_ = nullptr;

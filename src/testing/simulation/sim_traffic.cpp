@@ -7,6 +7,7 @@
 #include "hub/notices.hpp"
 #include "testing/simulation/sim_host.hpp"
 #include "testing/simulation/sim_images.hpp"
+#include "testing/simulation/sim_lasting_faults.hpp"
 
 namespace raftkit::testing {
 
@@ -253,6 +254,11 @@ Result<std::unique_ptr<SnapshotSink>> SimTraffic::accept_snapshot(const Envelope
                 host_.id(),
                 " has no place");
   return sink;
+}
+
+std::size_t SimTraffic::slow_chunk_bytes(GroupId group) const {
+  const bool is_slow = world_.lasting != nullptr && world_.lasting->slows_snapshots_of(group);
+  return is_slow ? 100 + world_.settings.state_padding_bytes / 30 : 0;
 }
 
 void SimTraffic::stores_snapshot_content() const {

@@ -33,6 +33,7 @@ class SimTraffic final : public SimTap {
   [[nodiscard]] SimTime snapshot_time() override {
     return between(world_.random, milliseconds(1), world_.settings.transfer_delay);
   }
+  [[nodiscard]] std::size_t slow_chunk_bytes(GroupId group) const override;
 
   /// A heartbeat for the replica that this host had before `replica` arrives only now. Its commit
   /// index lies beyond the new replica's log.

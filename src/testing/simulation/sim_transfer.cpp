@@ -170,7 +170,8 @@ void SimTransport::announce_transfer(const TransferPtr& transfer) {
 }
 
 void SimTransport::send_chunk(const TransferPtr& transfer) {
-  std::vector<std::byte> chunk(kChunkBytes);
+  const std::size_t slow_bytes = handler_.slow_chunk_bytes(transfer->envelope.group);
+  std::vector<std::byte> chunk(slow_bytes > 0 ? slow_bytes : kChunkBytes);
   const auto count = transfer->source->read(chunk);
   if (!count) return end_transfer(transfer, count.error());
   chunk.resize(*count);
@@ -179,6 +180,7 @@ void SimTransport::send_chunk(const TransferPtr& transfer) {
   constexpr std::size_t kBytesPerMicrosecond = 10;
   const SimTime on_the_way =
       network_.transmit(identity_.node, transfer->to, chunk.size()) +
+      seconds(slow_bytes > 0 ? 4 : 0) +
       (is_end ? handler_.snapshot_time() : microseconds(chunk.size() / kBytesPerMicrosecond));
   ask_receiver(
       transfer,

@@ -26,6 +26,7 @@ namespace raftkit::testing {
 class SimClients;
 class SimHost;
 class SimImages;
+class SimLastingFaults;
 class SimPlacement;
 class SimReplica;
 class SimReturns;
@@ -204,6 +205,7 @@ class SimWorld {
   SimImages* images = nullptr;
   SimPlacement* placement = nullptr;  ///< with SimulationOptions::placed
   SimReturns* returns = nullptr;      ///< It has taken over from `placement`, and has set `images`.
+  SimLastingFaults* lasting = nullptr;  ///< once its episodes have begun
 
   bool is_level_held = options.previous_release && origin == nullptr;
   std::uint32_t previous_version = 0;  ///< of SimulationOptions::previous_release, once it has run

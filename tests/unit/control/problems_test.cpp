@@ -125,7 +125,7 @@ TEST_CASE("A removed member with a newer log does not keep the survivor from its
   CHECK(message_of(check_survivor(members.view(), {}, kOne)).empty());
 }
 
-TEST_CASE("A follower lags only if it lacks what was committed at the earlier look") {
+TEST_CASE("A follower lags only if it lacks what its leader had applied at the earlier look") {
   Members members(3);
   members.replica(kThree).applied = Index{5};
   const ClusterView earlier = members.view();
@@ -135,6 +135,25 @@ TEST_CASE("A follower lags only if it lacks what was committed at the earlier lo
   members.replica(kThree).applied = Index{9};
 
   CHECK(members.view(&earlier).problems.empty());
+}
+
+TEST_CASE("A backlog on all members is no problem") {
+  Members members(3);
+  members.replica(kOne).commit = Index{500};
+  CHECK(members.view().problems.empty());
+}
+
+TEST_CASE("A move without progress is a problem with its last error") {
+  ClusterView view = Members(3).view();
+  view.placement.emplace().moves = {
+      {.group = {}, .from = kOne, .to = kTwo, .last_error = Errc::already_exists}};
+  CHECK(diagnose(view).empty());
+
+  view.placement->moves[0].is_stuck = true;
+
+  const control::Problem problem = diagnose(view).at(0);
+  CHECK((problem.code == Code::move_stuck && problem.host == kTwo));
+  CHECK_THAT(problem.text, Contains(make_error_code(Errc::already_exists).message()));
 }
 
 TEST_CASE("No step may end a working quorum") {

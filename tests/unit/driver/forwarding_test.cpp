@@ -132,25 +132,60 @@ TEST_CASE("A patient proposal does not time out while it is on its way", "[drive
     propose(GENERATE(1U, 2U), 1);
     CHECK(ticks_until_outcome() == 4 * timeout);
   }
-  SECTION("a new term may have dropped it") {
-    propose(1, 1);
-    group.node(1).receive({{}, NodeId{2}, NodeId{1}, Term{9}, HeartbeatResponse{}});
-    CHECK(ticks_until_outcome() == timeout);
-  }
   SECTION("it is forwarded, and may be lost") {
     const std::size_t bytes = GENERATE(1U, 1U << 20U);
     group.hold(2, DriverGroup::Port::network);
     propose(2, bytes);
     CHECK(ticks_until_outcome() == timeout + (bytes > 1 ? 64 : 0));
   }
-  SECTION("it is forwarded and lost, and its caller can turn to another replica") {
-    const std::size_t bytes = GENERATE(1U, 1U << 19U);
-    group.hold(2, DriverGroup::Port::network);
-    terms.receipt_ticks = 10;
-    propose(2, bytes);
-    CHECK(ticks_until_outcome() == 11 + (bytes > 1 ? 32 : 0));
-  }
   CHECK(outcome == make_error_code(Errc::commit_unknown));
+}
+
+TEST_CASE("A patient proposal waits for a backlog of the state machine", "[driver]") {
+  DriverGroup group({});
+  group.elect(1);
+  group.hold(2, Port::state_machine);
+  std::optional<error_code> outcome;
+  group.node(2).propose(Bytes::copy_of("a"),
+                        [&](error_code code, const driver::Proposed&) { outcome = code; },
+                        {.patience_ticks = 300});
+
+  group.tick_all(200);
+  group.resume(2, Port::state_machine);
+  group.settle();
+
+  CHECK(outcome == error_code());
+}
+
+TEST_CASE("A new leader ends the proposals that its predecessor cannot finish", "[driver]") {
+  DriverGroup group({.tune = [](driver::DriverOptions& options) {
+    options.raft.check_quorum = options.raft.pre_vote = false;
+  }});
+  group.elect(1);
+  std::vector<error_code> outcomes;
+  const auto propose = [&](std::uint64_t id, bool is_repeatable) {
+    group.node(id).propose(
+        Bytes::copy_of("a"),
+        [&](error_code code, const driver::Proposed&) { outcomes.push_back(code); },
+        {.patience_ticks = 300, .is_repeatable = is_repeatable});
+    group.settle();
+  };
+  group.hold(1, Port::network);
+
+  SECTION("those in its log are dropped, even where the new log does not reach") {
+    for (int each = 0; each < 3; ++each)
+      propose(1, false);
+    group.elect(2);
+    group.resume(1, Port::network);
+    group.tick_all(3);
+    CHECK(outcomes == std::vector<error_code>(3, Errc::proposal_dropped));
+  }
+  SECTION("one without a receipt ends only if its caller can repeat it") {
+    const bool is_repeatable = GENERATE(false, true);
+    propose(3, is_repeatable);
+    group.elect(2);
+    CHECK(outcomes == std::vector<error_code>(is_repeatable ? 1 : 0, Errc::commit_unknown));
+  }
 }
 
 TEST_CASE("What is forwarded and not answered has a limit", "[driver]") {

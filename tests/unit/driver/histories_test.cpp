@@ -240,14 +240,13 @@ TEST_CASE("A member that may not have been left behind goes on", "[driver][histo
 TEST_CASE("A heartbeat commits no entry of another history", "[driver][histories]") {
   Follower member(2);
   const std::uint64_t commit = GENERATE(3U, 4U);
-  const std::uint64_t sender = GENERATE(2U, 9U);
+  const std::uint64_t sender = GENERATE(2U, 9U);  // The second one has joined since.
   const bool is_stale = GENERATE(false, true);
   if (is_stale) member.hear(3, HeartbeatRequest{}, Term{10});
 
   member.tell(sender, member.fork_of(sender), {Term{9}, HeartbeatRequest{Index{commit}}});
 
-  CHECK(member.has_stopped_for(Reason::lost_entries, sender) ==
-        (commit == 4 && sender == 2 && !is_stale));
+  CHECK(member.has_stopped_for(Reason::lost_entries, sender) == (commit == 4 && !is_stale));
   if (member.stored_verdict()) CHECK(member.node->status().commit == Index{2});
 }
 

@@ -147,14 +147,13 @@ TEST_CASE("The log is not cut behind a snapshot that is on its way to a follower
   driver::Snapshotter snapshotter({.snapshot_count = 10,
                                    .snapshot_bytes = 1'000'000,
                                    .retained_entries = 5,
-                                   .retained_bytes = 0,
-                                   .transfer_retained_entries = 50},
+                                   .retained_bytes = 0},
                                   Index{0});
 
   CHECK(snapshotter.keep_from(Index{100}) == Index{96});
   snapshotter.transfer_started(NodeId{2}, Index{70});
   CHECK(snapshotter.keep_from(Index{100}) == Index{71});
-  CHECK(snapshotter.keep_from(Index{1000}) == Index{951});  // not held back for ever
+  CHECK(snapshotter.keep_from(Index{1000}) == Index{71});  // No count of entries limits it.
   CHECK(snapshotter.catching_up().empty());
   snapshotter.transfer_ended(NodeId{2});
   CHECK(snapshotter.catching_up() == std::vector{NodeId{2}});
@@ -173,15 +172,14 @@ TEST_CASE("The log is not cut behind a snapshot that is on its way to a follower
     CHECK(snapshotter.keep_from(Index{100}) == Index{81});
     snapshotter.follow(NodeId{2}, Index{80}, false);
   }
-  SECTION("until its follower does not get on for longer") {
-    for (int cut = 0; cut < 9; ++cut)
+  SECTION("as long as its follower is there") {
+    for (int cut = 0; cut < 100; ++cut)
       snapshotter.follow(NodeId{2}, Index{80}, true);
-    CHECK(snapshotter.keep_from(Index{100}) == Index{81});
-    snapshotter.follow(NodeId{2}, Index{80}, true);
+    expected = Index{81};
   }
   SECTION("as long as its follower gets on") {
     for (std::uint64_t cut = 0; cut < 14; ++cut)
-      snapshotter.follow(NodeId{2}, Index{81 + cut}, true);
+      snapshotter.follow(NodeId{2}, Index{81 + cut}, false);
     expected = Index{95};
   }
   CHECK(snapshotter.keep_from(Index{100}) == expected);
@@ -193,7 +191,6 @@ TEST_CASE("Large entries are retained only up to a size, also for a transfer", "
                                    .snapshot_bytes = 1000 * kMiB,
                                    .retained_entries = 5000,
                                    .retained_bytes = kMiB,
-                                   .transfer_retained_entries = 5000,
                                    .max_retained_bytes = 4 * kMiB},
                                   Index{0});
   for (std::uint64_t i = 1; i <= 100; ++i)
@@ -202,6 +199,13 @@ TEST_CASE("Large entries are retained only up to a size, also for a transfer", "
   CHECK(snapshotter.keep_from(Index{100}) == Index{97});
   snapshotter.transfer_started(NodeId{2}, Index{1});
   CHECK(snapshotter.keep_from(Index{100}) == Index{21});
+
+  snapshotter.set_sizes(1'000 * kMiB, 90 * kMiB);
+  for (std::uint64_t i = 101; i <= 200; ++i)
+    snapshotter.on_dispatched(Index{i}, kMiB);
+  CHECK(snapshotter.keep_from(Index{200}) == Index{111});
+  snapshotter.set_sizes(30 * kMiB, 90 * kMiB);
+  CHECK(snapshotter.keep_from(Index{200}) == Index{171});
 }
 
 TEST_CASE("A leader that frees its disk waits a little for a follower", "[driver]") {
@@ -226,8 +230,7 @@ TEST_CASE("The tail that is kept is the larger of so many entries and so many by
   driver::Snapshotter snapshotter({.snapshot_count = 10,
                                    .snapshot_bytes = 1000 * kMiB,
                                    .retained_entries = 5,
-                                   .retained_bytes = 8 * kMiB,
-                                   .transfer_retained_entries = 50},
+                                   .retained_bytes = 8 * kMiB},
                                   Index{0});
 
   for (std::uint64_t i = 1; i <= 100; ++i)
@@ -241,8 +244,7 @@ TEST_CASE("Without known sizes the tail that is kept has a limit all the same", 
   driver::Snapshotter snapshotter({.snapshot_count = 10,
                                    .snapshot_bytes = 1'000'000,
                                    .retained_entries = 5,
-                                   .retained_bytes = 8'000'000,
-                                   .transfer_retained_entries = 50},
+                                   .retained_bytes = 8'000'000},
                                   Index{0});
 
   snapshotter.on_dispatched(Index{1000}, 100);  // as after a restart
@@ -443,15 +445,6 @@ TEST_CASE("One snapshot at a time goes to a follower, and the next after a pause
 
 namespace {
 
-/// `options`, and a leader that keeps so many entries for a transfer.
-DriverGroup::Options keeping_for_transfers(DriverGroup::Options options, std::uint64_t entries) {
-  options.tune = [tune = options.tune, entries](driver::DriverOptions& own) {
-    tune(own);
-    own.snapshots.transfer_retained_entries = entries;
-  };
-  return options;
-}
-
 /// Afterwards a snapshot is on its way to node 3, which has missed what the log keeps.
 void begin_transfer(DriverGroup& group) {
   group.elect(1);
@@ -476,7 +469,7 @@ std::ptrdiff_t snapshots_needed(DriverGroup& group) {
 TEST_CASE("A transfer during which the log is cut many times is followed by no other one",
           "[driver]") {
   const auto kind = GENERATE(StateMachineKind::in_memory, StateMachineKind::on_disk);
-  DriverGroup group(keeping_for_transfers(every_ten_entries(kind), 1000));
+  DriverGroup group(every_ten_entries(kind));
   begin_transfer(group);
 
   propose_many(group, 100);
@@ -490,7 +483,7 @@ TEST_CASE("A transfer during which the log is cut many times is followed by no o
 
 TEST_CASE("Nor if the follower is slow to take what came after its snapshot", "[driver]") {
   const auto kind = GENERATE(StateMachineKind::in_memory, StateMachineKind::on_disk);
-  DriverGroup group(keeping_for_transfers(every_ten_entries(kind), 1000));
+  DriverGroup group(every_ten_entries(kind));
   begin_transfer(group);
   propose_many(group, 100);
   group.hold(3, Port::disk);
@@ -509,23 +502,21 @@ TEST_CASE("Nor if the follower is slow to take what came after its snapshot", "[
   CHECK(group.node(1).status().last - group.node(1).status().first < 20);
 }
 
-TEST_CASE("A follower that does not get on after its snapshot holds the log for a while",
+TEST_CASE("A follower that does not get on after its snapshot holds the log while it is there",
           "[driver]") {
-  DriverGroup group(keeping_for_transfers(every_ten_entries(), 1000));
+  DriverGroup group(every_ten_entries());
   begin_transfer(group);
   group.hold(3, Port::disk);
   group.resume(1, Port::snapshots);
   group.tick(1, 3);
 
-  propose_many(group, 100);
-  CHECK(group.node(1).status().last - group.node(1).status().first > 90);
-  propose_many(group, 100);
+  propose_many(group, 500);
 
-  CHECK(group.node(1).status().last - group.node(1).status().first < 20);
+  CHECK(group.node(1).status().last - group.node(1).status().first > 490);
 }
 
 TEST_CASE("A full log waits for nobody", "[driver]") {
-  DriverGroup group(keeping_for_transfers(every_ten_entries(), 1000));
+  DriverGroup group(every_ten_entries());
   begin_transfer(group);
   group.hold(3, Port::disk);
   group.resume(1, Port::snapshots);
@@ -541,7 +532,7 @@ TEST_CASE("A full log waits for nobody", "[driver]") {
 }
 
 TEST_CASE("A follower that has gone after its snapshot does not hold the log", "[driver]") {
-  DriverGroup group(keeping_for_transfers(every_ten_entries(), 1000));
+  DriverGroup group(every_ten_entries());
   begin_transfer(group);
   group.hold(3, Port::disk);
   group.resume(1, Port::snapshots);
@@ -558,8 +549,7 @@ TEST_CASE("A snapshot that is wanted is due at once, and once", "[driver][snapsh
   driver::Snapshotter snapshotter({.snapshot_count = 100,
                                    .snapshot_bytes = std::uint64_t{1} << 40,
                                    .retained_entries = 10,
-                                   .retained_bytes = 0,
-                                   .transfer_retained_entries = 1000},
+                                   .retained_bytes = 0},
                                   Index{1});
   snapshotter.on_dispatched(Index{2}, 20);
   REQUIRE_FALSE(snapshotter.should_begin(Index{2}));

@@ -191,8 +191,7 @@ void Hubs::run(FakeHost& host, GroupId group) {
   options.snapshots = {.snapshot_count = 1'000'000,
                        .snapshot_bytes = 1'000'000'000,
                        .retained_entries = 1'000,
-                       .retained_bytes = 0,
-                       .transfer_retained_entries = 1'000};
+                       .retained_bytes = 0};
   options_.tune_group(options);
   const auto snapshots = storage::make_memory_snapshot_store();
   const core::WitnessRole role{options.raft.id, options.self.is_witness};

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -38,9 +39,12 @@ struct Situation {
   std::set<std::uint64_t> silent = {};
   std::set<std::uint64_t> retired = {};
   std::set<std::uint64_t> full = {};
-  std::set<std::uint64_t> hung = {};  ///< They report, but their replicas do not work.
-  Numbers free = {};                  ///< bytes of each host, of which it keeps kKeptBytes
-  Numbers sizes = {};                 ///< of the groups
+  std::set<std::uint64_t> hung = {};     ///< They report, but their replicas do not work.
+  std::set<std::uint64_t> lagging = {};  ///< Their replicas make progress, but are not current.
+  std::set<std::uint64_t> slow = {};     ///< Their disks are.
+  std::uint64_t set_aside = 0;           ///< has 3 MiB of files that were set aside
+  Numbers free = {};                     ///< bytes of each host, of which it keeps kKeptBytes
+  Numbers sizes = {};                    ///< of the groups
   std::uint64_t most_kept = kKeptBytes;
   std::size_t max_moves = 1;
   std::uint64_t stale = 0;            ///< still stores a removed replica of each group
@@ -106,6 +110,8 @@ placement::Survey::Round round_of(const Situation& given,
       const bool works = !given.silent.contains(host.value) && host.value != given.emptied;
       const bool keeps_up = works && !given.hung.contains(host.value);
       led.members.push_back({host, replaces == NodeId{0}, false, keeps_up, !works, true, replaces});
+      led.members.back().lags = given.lagging.contains(host.value);
+      led.members.back().is_poor_successor = given.slow.contains(host.value);
       if (host.value != given.emptied) round.reports[host].stored.push_back(group_id);
     };
     for (const NodeId host : group.hosts)
@@ -118,6 +124,7 @@ placement::Survey::Round round_of(const Situation& given,
     if (given.free.empty()) break;
     placement::DiskUse& disk = report.disk.emplace(
         placement::DiskUse{given.free.at(host.value - 1), kKeptBytes, given.most_kept});
+    if (host.value == given.set_aside) disk.set_aside_bytes = 3 << 20;
     for (const GroupId group : report.stored)
       disk.sizes.push_back(given.sizes.at(group.value - 1));
   }
@@ -241,6 +248,27 @@ TEST_CASE("The placement orders what each situation needs", "[placement]") {
        "",
        "reporting for a while"},
       {"two leaders on one host", {.hosts = 3, .voters = {{1, 2, 3}, {1, 2, 3}}}, "lead 1 1>2;"},
+      {"and a slow disk",
+       {.hosts = 3, .voters = {{1, 2, 3}, {1, 2, 3}}, .slow = {2}},
+       "lead 1 1>3;"},
+      {"and two slow disks", {.hosts = 3, .voters = {{1, 2, 3}, {1, 2, 3}}, .slow = {2, 3}}, ""},
+      {"and a host that is retired, and one that is full",
+       {.hosts = 3, .voters = {{1, 2, 3}, {1, 2, 3}}, .retired = {2}, .full = {3}},
+       "",
+       "add a host"},
+      {"and a replica that hangs",
+       {.hosts = 3, .voters = {{1, 2, 3}, {1, 2, 3}}, .hung = {2}, .ticks = kSteadyTicks},
+       "lead 1 1>3;"},
+      {"and hosts that have just begun to report",
+       {.hosts = 3, .voters = {{1, 2, 3}, {1, 2, 3}}, .ticks = kSteadyTicks - 1},
+       ""},
+      {"a replica that catches up for long", {.lagging = {3}}, "", "lags"},
+      {"an empty host beside it", {.voters = {{1, 2, 3}, {2, 1, 3}}, .lagging = {3}}, "", "lags"},
+      {"a retired voter that a lagging one cannot replace",
+       {.voters = {{1, 2, 3, 4}}, .retired = {4}, .lagging = {3}},
+       "",
+       "add a host"},
+      {"a target that catches up for long", {.learner = 4, .lagging = {4}}, "move 1 3>4;"},
   };
   for (const Case& each : cases) {
     INFO(each.name);
@@ -264,6 +292,14 @@ TEST_CASE("The placement moves only what fits, and relieves a host above its lim
        {.silent = {3}, .free = {50, 50, 50, 24}, .sizes = {10}},
        "",
        "no host has room for a replica; add a host"},
+      {"one that files in member/set-aside keep out",
+       {.silent = {3}, .set_aside = 4, .free = {50, 50, 50, 24}, .sizes = {10}},
+       "",
+       "has 3 MiB of old replicas in member/set-aside"},
+      {"a host above its limit with such files",
+       {.set_aside = 3, .free = {50, 50, 5, 29}, .sizes = {10}},
+       "",
+       "member/set-aside"},
       {"a second spare host with room",
        {.hosts = 5, .silent = {3}, .free = {50, 50, 50, 24, 25}, .sizes = {10}},
        "move 1 3>5;"},
@@ -349,7 +385,7 @@ TEST_CASE("A move that has just ended counts until its target has measured it", 
   const placement::HostList list = list_of(situation);
   placement::Survey survey;
   survey.take(list, round_of(situation, list, 0), rules());
-  survey.note_moves({{placement::Order::Kind::move, GroupId{1}, NodeId{3}, NodeId{4}}});
+  survey.note_moves({{{placement::Order::Kind::move, GroupId{1}, NodeId{3}, NodeId{4}}}});
 
   survey.take(list, round_of(situation, list, kSteadyTicks), rules());
   CHECK(text_of(make_plan(list, survey, rules())).empty());
@@ -369,7 +405,7 @@ TEST_CASE("A move counts against max_moves while its group elects a leader", "[p
     return text_of(make_plan(list, survey, rules()));
   };
   survey.take(list, round_of(situation, list, 0), rules());
-  survey.note_moves({{placement::Order::Kind::move, GroupId{1}, NodeId{3}, NodeId{4}}});
+  survey.note_moves({{{placement::Order::Kind::move, GroupId{1}, NodeId{3}, NodeId{4}}}});
 
   CHECK(orders_at(kSteadyTicks - 1).empty());
   CHECK(orders_at(kSteadyTicks) == "move 2 3>4;");
@@ -398,6 +434,112 @@ TEST_CASE("A host in a crash loop is replaced, and one that recovers in between 
   CHECK(orders == (working_ticks < kSteadyTicks ? "move 1 3>4;" : ""));
 }
 
+TEST_CASE("Files that were set aside are not named while nothing lacks room", "[placement]") {
+  CHECK(
+      plan_for({.set_aside = 4, .free = {50, 50, 50, 50}, .sizes = {10}}).overview.waiting.empty());
+}
+
+namespace {
+
+/// Plans round after round, as a coordinator does.
+struct Rounds {
+  /// `change` may alter what host 1 reports as the leader of group 1.
+  std::string run(const Situation& given,
+                  std::uint64_t ticks,
+                  const std::function<void(placement::HostReport&)>& change = {}) {
+    const placement::HostList list = list_of(given);
+    for (const std::uint64_t end = now + ticks; now < end; ++now) {
+      placement::Survey::Round round = round_of(given, list, now);
+      if (change) change(round.reports.at(NodeId{1}));
+      survey.take(list, round, rules());
+      plan = make_plan(list, survey, rules());
+      survey.note_moves(plan.overview.moves);
+      for (const auto& [group, host] : plan.failed_targets)
+        survey.note_called_off(group, host);
+    }
+    return text_of(plan);
+  }
+
+  std::uint64_t now = 0;
+  placement::Survey survey;
+  placement::Plan plan;
+};
+
+}  // namespace
+
+TEST_CASE("A move without progress frees its slot, and shows what is left", "[placement]") {
+  const Situation given{
+      .hosts = 5, .voters = {{1, 2, 3}, {2, 1, 3}}, .learner = 4, .retired = {3}, .hung = {4}};
+  const Errc own_error = GENERATE(Errc{}, Errc::timed_out);
+  const auto with_gap = [own_error](placement::HostReport& report) {
+    report.led.at(GroupId{1}).members.back().gap = {7, 9, own_error};
+    report.led.at(GroupId{1}).move_error = Errc::not_caught_up;
+  };
+  Rounds rounds;
+
+  CHECK(rounds.run(given, 3 * kSteadyTicks, with_gap) == "move 1 3>4;");
+  CHECK_FALSE(rounds.plan.overview.moves.at(0).is_stuck);
+  CHECK(rounds.run(given, 1, with_gap) == "move 1 3>4;move 2 3>5;");
+
+  const placement::ShownMove& shown = rounds.plan.overview.moves.at(0);
+  CHECK((shown.is_stuck && shown.age_ticks == 3 * kSteadyTicks));
+  CHECK((shown.gap.entries == 7 && shown.gap.snapshot_bytes == 9));
+  CHECK(shown.gap.error == (own_error == Errc{} ? Errc::not_caught_up : own_error));
+}
+
+TEST_CASE("A move that never gets its learner is stuck, and then fails", "[placement]") {
+  const auto keeps_failing = [](placement::HostReport& report) {
+    report.working = {{placement::Order::Kind::move, GroupId{1}, NodeId{3}, NodeId{4}}};
+  };
+  Rounds rounds;
+
+  CHECK(rounds.run({.retired = {3}}, kGraceTicks, keeps_failing).empty());
+  CHECK((rounds.plan.overview.moves.at(0).is_stuck && rounds.plan.failed_targets.empty()));
+  CHECK(rounds.run({.retired = {3}}, 2, keeps_failing).empty());
+  CHECK(rounds.plan.failed_targets.size() == 1);
+}
+
+TEST_CASE("Each further target that hangs gets twice the time, until a move succeeds",
+          "[placement]") {
+  Rounds rounds;
+  const auto expect_patience = [&](std::uint64_t target, std::uint64_t ticks) {
+    const Situation given{.hosts = 7, .learner = target, .hung = {target}};
+    CHECK(rounds.run(given, ticks) == "move 1 3>" + std::to_string(target) + ";");
+    // The order is repeated until the learner is gone.
+    CHECK(rounds.run(given, 3) == "remove 1 " + std::to_string(target) + ">0;");
+  };
+
+  expect_patience(4, kGraceTicks);
+  expect_patience(5, 2 * kGraceTicks);
+  rounds.run({.hosts = 7, .learner = 6}, 1);
+  rounds.run({.hosts = 7, .voters = {{1, 2, 6}}}, 1);
+  expect_patience(7, kGraceTicks);
+}
+
+TEST_CASE("A target that advances in long steps is not given up", "[placement]") {
+  Rounds rounds;
+  for (int step = 0; step < 10; ++step) {
+    CHECK(rounds.run({.learner = 4, .hung = {4}}, kGraceTicks / 2) == "move 1 3>4;");
+    CHECK(rounds.run({.learner = 4, .silent = {4}}, 1) == "move 1 3>4;");
+    rounds.run({.learner = 4, .lagging = {4}}, 1);
+    CHECK_FALSE(rounds.plan.overview.moves.at(0).is_stuck);
+  }
+}
+
+TEST_CASE("A snapshot from a leader of 0.7.0 may take any time", "[placement]") {
+  const bool is_older = GENERATE(false, true);
+  Rounds rounds;
+
+  const std::string orders =
+      rounds.run({.learner = 4, .hung = {4}}, 2 * kGraceTicks, [=](placement::HostReport& report) {
+        placement::SeenMember& learner = report.led.at(GroupId{1}).members.back();
+        learner.has_run = false;
+        if (!is_older) learner.gap.emplace();
+      });
+
+  CHECK(orders == (is_older ? "move 1 3>4;" : "remove 1 4>0;"));
+}
+
 TEST_CASE("A host keeps its share of the disk free, but no more than its data need",
           "[placement]") {
   constexpr std::uint64_t gigabyte = 1'000'000'000;
@@ -413,7 +555,7 @@ TEST_CASE("The placement evens out replicas, and separates those of one zone", "
   const Situation situation = GENERATE(Situation{.voters = {{1, 2, 3}, {2, 1, 3}}},  //
                                        Situation{.zones = "aabc"});
 
-  const std::vector<placement::Order> moves = plan_for(situation).overview.moves;
+  const std::vector<placement::ShownMove> moves = plan_for(situation).overview.moves;
 
   REQUIRE(moves.size() == 1);
   CHECK(moves.front().to == NodeId{4});
@@ -560,7 +702,7 @@ TEST_CASE("A host that joins 30 others gets its share of 1,000 groups in few mov
 
   std::size_t moves = 0;
   for (bool is_moving = true; is_moving && moves < 200;) {
-    const std::vector<placement::Order> orders = plan_for(situation).overview.moves;
+    const std::vector<placement::ShownMove> orders = plan_for(situation).overview.moves;
     for (const placement::Order& each : orders)
       std::ranges::replace(
           situation.voters.at(each.group.value - 1), each.from.value, each.to.value);

@@ -69,7 +69,6 @@ TEST_CASE("The driver gets each of a node's options", "[runtime]") {
   CHECK(options.snapshots.snapshot_bytes == 18);
   CHECK(options.snapshots.retained_entries == 19);
   CHECK(options.snapshots.retained_bytes == 20);
-  CHECK(options.snapshots.transfer_retained_entries == std::uint64_t{20} * 17);
   CHECK(options.max_batch_bytes == 21);
   CHECK(options.max_pending_bytes == 25);
   CHECK(options.max_pending_reads == 26);
@@ -135,14 +134,6 @@ TEST_CASE("Without a time for requests they wait for two elections and five seco
   NodeOptions options = distinct();
   options.request_timeout = milliseconds(0);
   CHECK(runtime::driver_options(options, StateMachineKind::in_memory).request_timeout_ticks == 78);
-}
-
-TEST_CASE("What is kept during a transfer does not shrink when snapshots are very rare",
-          "[runtime]") {
-  NodeOptions options = distinct();
-  options.snapshot_count = std::uint64_t{1} << 62;  // twenty times this is 0
-  const auto made = runtime::driver_options(options, StateMachineKind::in_memory);
-  CHECK(made.snapshots.transfer_retained_entries >= options.snapshot_count);
 }
 
 }  // namespace raftkit::test

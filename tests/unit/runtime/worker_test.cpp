@@ -173,6 +173,39 @@ driver::ApplyBatch batch_at(std::uint64_t index) {
 
 }  // namespace
 
+TEST_CASE("A backlog is applied in turns, which grow while they are quick", "[runtime]") {
+  struct Turns final : runtime::ApplyPool::Lane {
+    explicit Turns(runtime::ApplyPool& its) : pool(its) {}
+    void work(std::vector<runtime::ApplyPool::Job>& jobs) override {
+      const auto& batch = std::get<driver::ApplyBatch>(jobs.at(0));
+      ends.push_back(batch.last.index.value);
+      own.push_back(batch.own.size());
+      for (int tick = 0; ends.size() > 2 && tick < 11; ++tick)
+        pool.tick(10);
+      if (batch.last.index == Index{701}) done.set_value();
+    }
+
+    runtime::ApplyPool& pool;
+    std::vector<std::uint64_t> ends;
+    std::vector<std::size_t> own;
+    std::promise<void> done;
+  };
+  runtime::ApplyPool pool{1, {}};
+  Turns lane(pool);
+  driver::ApplyBatch backlog = batch_at(701);
+  backlog.own = {{Term{1}, Index{1}}, backlog.last};
+  for (Index index{2}; index < backlog.last.index; ++index)
+    backlog.commands.push_back({{Term{1}, index}, {}});
+
+  pool.add(lane, std::move(backlog));
+  pool.wake();
+  lane.done.get_future().wait();
+  pool.close(lane);
+
+  CHECK(lane.ends == std::vector<std::uint64_t>{65, 193, 449, 577, 641, 701});
+  CHECK(lane.own == std::vector<std::size_t>{1, 0, 0, 0, 0, 1});
+}
+
 TEST_CASE("After a failed write the log is not touched any more", "[runtime]") {
   BrokenLog log;
   test::NullMetrics metrics;
