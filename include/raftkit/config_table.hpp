@@ -32,6 +32,8 @@ struct Option {
   std::string name;   ///< of the flag, without dashes
   std::string group;  ///< heading in help and documentation
   std::string help;   ///< one or two sentences on one line
+  /// Of an integer. With "ms" or "s" the option also takes a duration such as "2m", and with "%" it
+  /// takes that sign.
   std::string unit = {};
   std::string file_key = {};      ///< empty: the name. A dot stands for a nested map
   std::string default_text = {};  ///< empty: what the variable holds when the row is added

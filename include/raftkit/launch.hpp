@@ -24,6 +24,10 @@
 
 namespace raftkit {
 
+namespace control {
+class Control;
+}
+
 /// A running member and what it stands on. Destroying it ends the node abruptly; stop it first with
 /// node().async_stop(). The lock on the data directory lasts as long as this.
 class Instance {
@@ -47,6 +51,7 @@ class Instance {
 
  private:
   friend class Launcher;
+  friend class control::Control;
   std::string data_directory_;
   std::string backup_file_;
   std::shared_ptr<LogSink> log_sink_;
@@ -56,7 +61,7 @@ class Instance {
   std::unique_ptr<StateMachine> state_machine_;  // null for a witness
   std::unique_ptr<Node> node_;                   // uses what stands before it
   Subscription until_move_is_recorded_;
-  std::shared_ptr<void> control_;  // uses the node
+  std::shared_ptr<control::Control> control_;  // uses the node
 };
 
 /// Starts a member as etcd starts one. The first time, the --initial options decide who belongs to

@@ -61,6 +61,7 @@ class HostInstance {
 
  private:
   friend class HostLauncher;
+  friend class control::Control;
   friend class assembly::RunningService;
   config::MemberOptions member_;
   std::size_t max_command_bytes_ = 0;
@@ -72,7 +73,7 @@ class HostInstance {
   std::unique_ptr<storage::FileLock> lock_;
   std::unique_ptr<Host> host_;                 // uses the members above
   placement::Placement* placement_ = nullptr;  // The host owns it.
-  std::shared_ptr<void> control_;              // uses the host
+  std::shared_ptr<control::Control> control_;  // uses the host
 };
 
 /// Starts a host. One that owns its replicas then starts the stored ones in the background. Blocks

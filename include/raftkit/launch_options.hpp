@@ -2,6 +2,7 @@
 // Asio.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -45,12 +46,16 @@ struct ControlOptions {
   /// Whether the member opens the tool's local socket, and takes its commands from other members.
   bool is_enabled = true;
   /// Decides on each command by its name, such as "remove". The operator sees the message of an
-  /// error. Several threads may call it at once. If it is empty, all commands are permitted.
+  /// error, also in a remedy of the status, which asks before it advises a command. Several threads
+  /// may call it at once. If it is empty, all commands are permitted.
   std::function<Result<void>(std::string_view command)> permit = {};
-  /// Whether the member reports its start, its readiness and its stop to systemd, and keeps the
-  /// unit's watchdog content. Leave it off if the program notifies systemd itself. The flag
-  /// --notify-systemd of start_program() sets it.
+  /// Whether the member reports its start and its readiness to systemd, and keeps the unit's
+  /// watchdog content. run_until_signal() then also reports the stop. Leave it off if the program
+  /// notifies systemd itself. The flag --notify-systemd of start_program() sets it.
   bool notifies_systemd = false;
+  /// The status warns if the last backup is older than this. It never does before the first backup,
+  /// or if this is 0. The flag --max-backup-age of start_program() sets it.
+  std::chrono::nanoseconds max_backup_age = std::chrono::hours(26);
 };
 
 /// The options with which launch() or Service::start() starts a member.

@@ -9,6 +9,7 @@
 #include "raftkit/node.hpp"
 
 #include "base/no_throw.hpp"
+#include "base/thread_posix.hpp"
 #include "driver/recovery.hpp"
 #include "runtime/group.hpp"
 
@@ -77,12 +78,17 @@ class BackupThread final : public BackupTask {
     runtime::Group& group = runtime::Group::of(node);
     options.may_be_stale ? group.capture({capture, group.executor()})
                          : group.capture_current({capture, group.executor()});
-    thread_ = std::jthread(
-        [capture, path = std::move(path), options = std::move(options), done = std::move(done)](
-            const std::stop_token& stop) {
-          done(base::no_throw(Errc::state_machine_failed,
-                              [&] { return write_captured(capture, stop, path, options); }));
-        });
+    const base::SignalsBlocked blocked;
+    thread_ = std::jthread([capture,
+                            &engine = group.engine(),
+                            path = std::move(path),
+                            options = std::move(options),
+                            done = std::move(done)](const std::stop_token& stop) {
+      auto written = base::no_throw(Errc::state_machine_failed,
+                                    [&] { return write_captured(capture, stop, path, options); });
+      if (written && !options.may_be_stale && !engine.is_hosted()) engine.note_backup();
+      done(std::move(written));
+    });
   }
 
  private:

@@ -5,6 +5,7 @@
 
 #include "assembly/listen_probe.hpp"
 #include "base/no_throw.hpp"
+#include "base/thread_posix.hpp"
 
 namespace raftkit::assembly {
 
@@ -24,6 +25,7 @@ class Search {
     next_at_ = now + std::chrono::seconds(2);
     is_done_ = false;
     const auto started = base::no_throw(Errc::overloaded, [this] {
+      const base::SignalsBlocked blocked;
       thread_ = std::jthread([this](const std::stop_token& stop) { run(stop); });
       return Result<void>();
     });

@@ -376,6 +376,9 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
     target.plan_recovery = [&disk = disk_, directory = target.data_directory](Index last) {
       return assembly::plan_recovery(disk, directory, last);
     };
+    target.has_failed = [node = instance_->node_.get()] {
+      return node->status().failure.has_value();
+    };
     control_->start(target);
     instance_->control_ = std::move(control_);
     return {};

@@ -93,7 +93,11 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     runtime::GroupManager& manager = runtime::GroupManager::of(*instance->host_);
     if (options_.placement)
       *greeter_ = instance->placement_ = &placement::Placement::attach(manager, std::move(setup_));
-    control::Target target = target_of(manager.engine(), host_options_.self);
+    control::Target target = target_of(
+        manager.engine(),
+        host_options_.self,
+        options_.placement ? std::optional(options_.placement->max_disk_use) : std::nullopt);
+    target.has_failed = [own = instance->host_.get()] { return own->status().failure.has_value(); };
     target.host = &manager;
     target.cluster = instance->placement_;
     control_->start(target);

@@ -1,6 +1,5 @@
 #include "assembly/placed_host.hpp"
 
-#include <filesystem>
 #include <sstream>
 
 #include "raftkit/storage.hpp"
@@ -13,6 +12,7 @@
 #include "config/digest.hpp"
 #include "driver/recovery.hpp"
 #include "placement/cluster_backup.hpp"
+#include "placement/disk_watch.hpp"
 #include "storage/disk/path.hpp"
 #include "storage/snapshots/archive_format.hpp"
 #include "storage/snapshots/group_directory.hpp"
@@ -54,12 +54,13 @@ void PlacementOptions::add_flags(config::OptionTable& table) {
             config::bind(replace_after));
   table.add({"max-moves", "Placement", "Most replicas that move at a time in the whole cluster."},
             config::bind(max_moves));
-  table.add({.name = "max-disk-use",
-             .group = "Placement",
-             .help = "Percentage of this host's disk above which it gets no replicas, and gives "
-                     "some up.",
-             .is_replaceable = true},
-            config::bind(max_disk_use, {1, 100}));
+  table.add(
+      {.name = "max-disk-use",
+       .group = "Placement",
+       .help = "Share of this host's disk above which it gets no replicas, and gives some up.",
+       .unit = "%",
+       .is_replaceable = true},
+      config::bind(max_disk_use, {1, 100}));
   table.add({.name = "find-hosts",
              .group = "Placement",
              .help = "Peer URLs at which hosts of the cluster can be found, such as a name for all "
@@ -188,17 +189,13 @@ placement::SetAside setting_aside(storage::Disk& disk, const config::MemberOptio
 
 placement::MeasureDisk measuring(storage::Disk& disk, const config::MemberOptions& member) {
   return [&disk, root = member.data_dir + "/member/groups"](const std::vector<GroupId>& groups) {
-    placement::DiskSpace space{.reserve_bytes = storage::WalLogOptions().reserve_bytes};
+    // A host with stores of its own may have no such directory.
+    placement::DiskSpace space =
+        placement::space_of(disk, disk.exists(root) ? root : storage::parent_directory(root));
     for (const GroupId group : groups)
       space.sizes.push_back(storage::tree_bytes(disk, storage::group_directory(root, group)));
     space.set_aside_bytes =
         storage::tree_bytes(disk, storage::parent_directory(root) + "/set-aside");
-    // A host with stores of its own may have no such directory.
-    const std::string path = disk.exists(root) ? root : storage::parent_directory(root);
-    if (const auto free = disk.free_bytes(path)) space.free_bytes = *free;
-    std::error_code failed;
-    const std::filesystem::space_info system = std::filesystem::space(path, failed);
-    if (!failed) space.used_bytes = system.capacity - system.free;
     return space;
   };
 }

@@ -21,6 +21,7 @@
 #include "raftkit/version.hpp"
 
 #include "assembly/signal_backups.hpp"
+#include "control/control.hpp"
 
 namespace raftkit {
 
@@ -58,6 +59,15 @@ void survive_reloads() {
   (void)sigaction(SIGHUP, &action, nullptr);
 }
 
+/// The kernel drops a signal to process 1 that has no handler. This one ends the process as the
+/// default does elsewhere, until run_until_signal() or the program takes the signal over.
+void let_signals_end_process_1() {
+  for (const int signal : {SIGTERM, SIGINT}) {
+    if (::getpid() == 1 && !has_handler(signal))
+      (void)std::signal(signal, [](int number) { ::_exit(128 + number); });
+  }
+}
+
 void repair_on_signal(Node& node) {
   node.repair();
 }
@@ -85,7 +95,8 @@ void run_on_threads(boost::asio::io_context& io, std::size_t count) {
 /// be about to call a handler when run_until_signal() returns. Thread-safe.
 template <class Running>
 struct Shutdown : std::enable_shared_from_this<Shutdown<Running>> {
-  Shutdown(boost::asio::io_context& context, Running& target) : io(context), running(target) {}
+  Shutdown(boost::asio::io_context& context, Running& target, control::Control& its_control)
+      : io(context), running(target), control(its_control) {}
 
   void begin() {
     if (has_begun.exchange(true)) return;
@@ -97,7 +108,10 @@ struct Shutdown : std::enable_shared_from_this<Shutdown<Running>> {
     signals->async_wait([self = this->shared_from_this(), weak = std::weak_ptr(signals)](
                             error_code cancelled, int signal) {
       if (cancelled || self->has_begun) return;
-      if (signal != SIGUSR2) return self->begin();
+      if (signal != SIGUSR2) {
+        self->control.announce_end_of_process();
+        return self->begin();
+      }
       repair_on_signal(self->running);
       if (const auto again = weak.lock()) self->await_signal(again);
     });
@@ -113,6 +127,7 @@ struct Shutdown : std::enable_shared_from_this<Shutdown<Running>> {
 
   boost::asio::io_context& io;
   Running& running;
+  control::Control& control;
   const boost::asio::any_io_executor strand = boost::asio::make_strand(io);
   std::atomic<bool> has_begun = false;
 };
@@ -134,6 +149,11 @@ void add_raftkits_options(config::OptionTable& table, Options& options) {
              .group = "Member",
              .help = "Report readiness to systemd, as a unit with Type=notify expects."},
             config::bind(options.control.notifies_systemd));
+  table.add({.name = "max-backup-age",
+             .group = "Member",
+             .help = "Age of the last backup above which the status warns, or 0 for no warning.",
+             .is_replaceable = true},
+            config::bind(options.control.max_backup_age, {std::chrono::nanoseconds(0), {}}));
   if constexpr (std::is_same_v<Options, HostLaunchOptions>) {
     if (options.placement) {
       options.placement->add_flags(table);
@@ -177,6 +197,7 @@ ProgramStart start_program(const config::OptionTable& table,
   if (const auto* stop = std::get_if<config::Stop>(&outcome)) return {nullptr, print(*stop)};
   ignore_signals_of_failed_writes();
   survive_reloads();
+  let_signals_end_process_1();
   // A request for a backup must not kill a member that is still starting.
   if (!member.backup_file.empty()) (void)std::signal(SIGUSR1, SIG_IGN);
   auto log = logging::make_log_sink({member.log_level, member.log_outputs, member.logger});
@@ -215,7 +236,8 @@ int report(LogSink& log, const Error& error) {
 }
 
 int run_until_signal(boost::asio::io_context& io, Instance& member, std::size_t threads) {
-  const auto shutdown = std::make_shared<Shutdown<Node>>(io, member.node());
+  const auto shutdown =
+      std::make_shared<Shutdown<Node>>(io, member.node(), control::Control::of(member));
   const auto exit_status = std::make_shared<std::atomic<int>>(0);
   const Subscription subscription =
       member.node().subscribe(shutdown->strand, [shutdown, exit_status](const NodeStatus& status) {
@@ -230,7 +252,8 @@ int run_until_signal(boost::asio::io_context& io, Instance& member, std::size_t 
 }
 
 int run_until_signal(boost::asio::io_context& io, HostInstance& host, std::size_t threads) {
-  const auto shutdown = std::make_shared<Shutdown<Host>>(io, host.host());
+  const auto shutdown =
+      std::make_shared<Shutdown<Host>>(io, host.host(), control::Control::of(host));
   poll_for_failure(shutdown);
   shutdown->run_until_signal(threads);
   return host.host().status().failure ? 1 : 0;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
 #include <limits>
 #include <memory>
 #include <optional>
@@ -56,7 +57,6 @@ class Startup {
     if (done) done = control_->listen(options_.member, options_.log_sink, options_.metrics);
     if (done && opens_peer_port_) done = check_peer_port();
     if (done) done = take_directory();
-    vitals_ = std::make_shared<control::Vitals>(options_.member, options_.program_version);
     return done ? prepare_peer_tls() : done;
   }
 
@@ -70,7 +70,9 @@ class Startup {
           "fsync is disabled, so no write is durable: if this machine loses power, remove this "
           "member from the cluster, and add it again with an empty --data-dir. Keep the old one "
           "until the member has caught up, in case no other member has the data");
-    return config::validate(options_.member);
+    auto valid = config::validate(options_.member);
+    if (valid) make_paths_absolute();
+    return valid;
   }
 
   Result<void> take_directory() {
@@ -145,7 +147,6 @@ class Startup {
     tcp.max_message_bytes = std::max(tcp.max_message_bytes, largest + message_overhead);
     tcp.listen_urls = config::texts(member.listen_peer_urls);
     tcp.tls = tls_;
-    if (!tls_.cert_file.empty()) tcp.tls.expiry_sink = vitals_->certificates();
     tcp.tunnel = options_.tunnel;
     tcp.checks_certificate_hosts = !member.skip_peer_san_verification;
     tcp.dial_timeout = std::chrono::seconds(1) + std::chrono::milliseconds(member.election_timeout);
@@ -159,8 +160,21 @@ class Startup {
     return tcp;
   }
 
-  [[nodiscard]] control::Target target_of(runtime::Engine& engine, const Member& self) const {
-    return {&engine, self, options_.member.data_dir, options_.control, events_, vitals_};
+  [[nodiscard]] control::Target target_of(runtime::Engine& engine,
+                                          const Member& self,
+                                          std::optional<std::uint32_t> max_disk_use = {}) const {
+    const bool uses_tls = opens_peer_port_ || options_.tunnel != nullptr;
+    const control::Vitals::Sources sources{&disk_,
+                                           uses_tls ? tls_ : TlsOptions(),
+                                           self.peer_urls,
+                                           options_.program_version,
+                                           max_disk_use};
+    return {&engine,
+            self,
+            options_.member.data_dir,
+            options_.control,
+            events_,
+            std::make_shared<control::Vitals>(options_.member, sources)};
   }
 
   [[nodiscard]] Consent consent_to(const char* option) const {
@@ -182,7 +196,6 @@ class Startup {
   TlsOptions tls_;  // of the peer port
   std::optional<Identity> identity_;
   std::shared_ptr<control::RecentEvents> events_;  // the engine's log sink
-  std::shared_ptr<control::Vitals> vitals_;
   std::shared_ptr<control::Control> control_ = std::make_shared<control::Control>();
   bool is_new_ = false;  // the identity comes from the options, not from stored or seeded data
   bool announces_move_ = false;
@@ -190,6 +203,28 @@ class Startup {
   bool opens_peer_port_ = options_.tunnel == nullptr;
 
  private:
+  /// The program may change its working directory later. Its own disk may have other paths.
+  void make_paths_absolute() {
+    config::MemberOptions& member = options_.member;
+    std::vector<std::string*> paths;
+    if (options_.disk == nullptr)
+      paths = {&member.data_dir, &member.wal_dir, &member.initial_backup, &member.backup_file};
+    for (TlsOptions* tls : {&member.peer_tls.options, &member.status_tls}) {
+      paths.insert(paths.end(),
+                   {&tls->cert_file,
+                    &tls->key_file,
+                    &tls->client_cert_file,
+                    &tls->client_key_file,
+                    &tls->trusted_ca_file,
+                    &tls->crl_file});
+    }
+    for (std::string* path : paths) {
+      std::error_code failed;
+      std::string whole = std::filesystem::absolute(*path, failed);
+      if (!failed && !path->empty()) *path = std::move(whole);
+    }
+  }
+
   /// Checks that the listen URLs can be bound and the TLS files can be read. It writes nothing, so
   /// a first start that fails here can be repeated with other options. Errors: address_unavailable
   /// · those of check_guard() and Tls::open().

@@ -13,6 +13,7 @@
 #include "raftkit/config.hpp"
 
 #include "assembly/service_manager.hpp"
+#include "base/thread_posix.hpp"
 
 namespace raftkit {
 
@@ -77,7 +78,8 @@ class Supervisor::Reporter : public std::enable_shared_from_this<Reporter> {
   }
 
   void start_thread() {
-    if (!address_.empty() && !thread_.joinable()) thread_ = std::thread([this] { run(); });
+    if (!address_.empty() && !thread_.joinable())
+      thread_ = base::start_thread("raft-systemd", [this] { run(); });
   }
 
   void run() {

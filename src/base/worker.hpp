@@ -16,7 +16,7 @@
 #include "raftkit/result.hpp"
 
 #include "base/scheduler.hpp"
-#include "base/thread_name_posix.hpp"
+#include "base/thread_posix.hpp"
 
 namespace raftkit::base {
 
@@ -40,8 +40,7 @@ class Worker {
       : work_(std::move(work)), spin_(spin), scheduler_(scheduler), task_(task) {
     if (scheduler_ != nullptr) return;
     try {
-      thread_ = std::thread([this] { run(); });
-      set_thread_name(thread_, name);
+      thread_ = start_thread(name, [this] { run(); });
     } catch (const std::system_error& error) {
       started_ = Error(Errc::overloaded, std::string("cannot start a thread: ") + error.what());
     }

@@ -47,6 +47,7 @@ Result<void> assign_variable(const OptionRow& row,
     return Error(
         Errc::invalid_option,
         invalid_value(row, value) + " for " + variable + ": " + assigned.error().message());
+  warn_of_octal(row, value, run.notices);
   run.sources[row.option.name] = ValueSource::environment;
   run.notices.push_back({LogLevel::info,
                          "environment_variable_used",

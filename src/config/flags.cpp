@@ -104,6 +104,7 @@ class FlagReader {
       return stop(FlagsEnd::malformed,
                   invalid_value(row, *value) + " for flag -" + row.option.name + ": " +
                       assigned.error().message());
+    warn_of_octal(row, *value, flags_.notices);
     flags_.given.insert(row.option.name);
   }
 

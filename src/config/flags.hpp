@@ -24,6 +24,7 @@ struct Flags {
   std::string complaint;
   std::set<std::string, std::less<>> given;  ///< options whose variables were set
   VersionAsked version = VersionAsked::no;
+  std::vector<Notice> notices;
 };
 
 /// Sets the variables of all flags up to the end.

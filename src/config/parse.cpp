@@ -87,6 +87,7 @@ Result<void> load(const OptionTable& table,
                   Run& run) {
   if (const auto path = config_file_path(table, environment); !path.empty())
     return load_file(table, path, flags, environment, run);
+  run.notices = flags.notices;
   for (const std::string& name : flags.given)
     run.sources[name] = ValueSource::flag;
   return apply_environment(table, environment, flags, run);

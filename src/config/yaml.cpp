@@ -189,11 +189,8 @@ Result<void> apply_entry(const OptionRow& row, const Entry& entry, Run& run) {
   if (is_list && entry.node.size() == 0) return {};
   const FileType type = is_list ? FileType::string_list : row.value->file_type();
   auto text = option_text(is_joined ? FileType::string : type, entry.node, row);
-  if (!text && row.option.unit == "ms" && entry.node.IsScalar()) {
-    constexpr std::chrono::milliseconds unit{1};
-    const auto time = parse_duration(entry.node.Scalar());
-    if (time && (*time % unit).count() == 0) text = std::to_string(*time / unit);
-  }
+  if (!text && entry.node.IsScalar() && without_unit(row, entry.node.Scalar()))
+    text = entry.node.Scalar();
   if (!text && may_be_secret(row))
     text = Error(Errc::invalid_option,
                  "must be " + std::string(expectation(type)) + ": put text in quotes");
@@ -203,6 +200,7 @@ Result<void> apply_entry(const OptionRow& row, const Entry& entry, Run& run) {
                  "line " + std::to_string(entry.node.Mark().line + 1) + ": " + entry.key +
                      (text ? ": " + invalid_value(row, *text) + ": " : " ") +
                      assigned.error().message());
+  if (entry.node.IsScalar()) warn_of_octal(row, entry.node.Scalar(), run.notices);
   run.sources[row.option.name] = ValueSource::file;
   return {};
 }

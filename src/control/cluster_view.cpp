@@ -36,13 +36,17 @@ void take_report(ClusterView& view, NodeId id, Result<HostReport>& report) {
   for (const auto& [other, link] : host.details.links) {
     if (link.error.empty() && id != view.self) view.hosts[other].is_reached = true;
     if (!link.error.empty()) view.hosts[other].broken_links[id] = link;
+    if (link.shows_life) view.hosts[other].shows_life = true;
   }
   for (const auto& [other, member] : report->hosts) {
     if (other == id || view.hosts[other].member.name.empty()) view.hosts[other].member = member;
   }
   for (auto& [group, replica] : report->replicas) {
-    if (view.list == nullptr || !view.list->is_removed(group))
+    if (view.list != nullptr && view.list->is_removed(group)) {
+      host.removed_groups.push_back(group);
+    } else {
       view.groups[group].replicas[id] = std::move(replica);
+    }
   }
 }
 
@@ -95,6 +99,7 @@ void ClusterView::take(const placement::Placement& layer) {
   placement = layer.status();
   list = layer.list();
   options = layer.options();
+  overview = layer.overview();
 }
 
 void ClusterView::take(Reports&& reports, const ClusterView* earlier) {
@@ -113,6 +118,9 @@ void ClusterView::take(Reports&& reports, const ClusterView* earlier) {
     group.goal = group.has_leaders_report() ? group.newest.applied : group.newest.commit;
     if (earlier != nullptr && earlier->groups.contains(id))
       group.goal = std::min(group.goal, earlier->groups.at(id).goal);
+  }
+  for (const auto& [id, host] : hosts) {
+    if (host.shows_life && !host.is_reached) one_way.push_back(id);
   }
   // The link to a member that was removed lasts for a while.
   std::erase_if(hosts, [this](const auto& each) {
@@ -150,10 +158,36 @@ bool ClusterView::works(const GroupView& group, const MemberReport& member) cons
   return !has_fault && own->is_ready && own->applied >= group.goal;
 }
 
+/// A witness never leads, and refuses its vote to a member whose log is older than its own.
 bool ClusterView::has_quorum(const GroupView& group) const {
-  const auto votes = [&](const MemberReport& each) { return each.is_voter && runs(group, each); };
-  return 2 * std::ranges::count_if(group.newest.members, votes) >
-         std::ranges::count(group.newest.members, true, &MemberReport::is_voter);
+  const std::vector<MemberReport>& members = group.newest.members;
+  const auto could_lead = [&](const MemberReport& candidate) {
+    const ReplicaReport* own = group.report_of(candidate);
+    const auto votes = [&](const MemberReport& each) {
+      const ReplicaReport* other = group.report_of(each);
+      const bool refuses = each.is_witness && group.leader != candidate.host && own != nullptr &&
+                           other != nullptr && own->last < other->last;
+      return each.is_voter && runs(group, each) && !refuses;
+    };
+    return !candidate.is_witness && votes(candidate) &&
+           2 * std::ranges::count_if(members, votes) >
+               std::ranges::count(members, true, &MemberReport::is_voter);
+  };
+  return std::ranges::any_of(members, could_lead);
+}
+
+bool ClusterView::is_alone() const {
+  return hosts.size() > 1 && std::ranges::none_of(hosts, [this](const auto& each) {
+           return each.first != self && each.second.is_reached;
+         });
+}
+
+std::optional<std::uint64_t> ClusterView::backup_seconds() const {
+  std::optional<std::uint64_t> least;
+  for (const auto& [id, host] : hosts) {
+    if (const auto own = host.details.backup_seconds) least = std::min(*own, least.value_or(*own));
+  }
+  return least;
 }
 
 std::uint32_t ClusterView::wanted_voters(GroupId group) const {

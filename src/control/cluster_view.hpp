@@ -3,6 +3,7 @@
 
 #include <optional>
 
+#include "raftkit/launch_options.hpp"
 #include "raftkit/placement.hpp"
 
 #include "control/report.hpp"
@@ -29,6 +30,8 @@ struct HostView {
   HostDetails details = {};
   bool is_reached = false;                         ///< by any host that has reported
   std::map<NodeId, LinkReport> broken_links = {};  ///< that lead to it, by their source
+  bool shows_life = false;                         ///< on one of those links
+  std::vector<GroupId> removed_groups = {};        ///< of which it still has a replica
 
   /// Returns a link that fails in its handshake, or null.
   [[nodiscard]] const LinkReport* refusal() const;
@@ -56,15 +59,19 @@ struct ClusterView {
   std::optional<ClusterStatus> placement = {};
   placement::HostListPtr list = {};  ///< with `placement`, like the options
   PlacementOptions options = {};
+  placement::Overview overview = {};
+  ControlOptions control = {};
   std::string title = {};  ///< the program's name
   ClusterId cluster = {};
   std::map<NodeId, HostView> hosts = {};
   std::map<GroupId, GroupView> groups = {};
+  /// The hosts that show life, but that no report reaches. They may be missing from `hosts`.
+  std::vector<NodeId> one_way = {};
   std::vector<Problem> problems = {};
 
-  /// Sets `placement`, `list` and `options`.
+  /// Sets `placement`, `list`, `options` and `overview`.
   void take(const placement::Placement& layer);
-  /// Fills the last three fields. Under load every follower trails by some entries, so it lags only
+  /// Fills the last four fields. Under load every follower trails by some entries, so it lags only
   /// if it lacks what was committed at the `earlier` look.
   void take(Reports&& reports, const ClusterView* earlier = nullptr);
   [[nodiscard]] bool has(Code code) const;
@@ -72,7 +79,12 @@ struct ClusterView {
   [[nodiscard]] bool runs(const GroupView& group, const MemberReport& member) const;
   /// Returns whether it also has no fault, and has caught up.
   [[nodiscard]] bool works(const GroupView& group, const MemberReport& member) const;
+  /// Returns whether the voters that run have a leader, or could elect one.
   [[nodiscard]] bool has_quorum(const GroupView& group) const;
+  /// Returns whether there are other hosts, and this one reaches none of them.
+  [[nodiscard]] bool is_alone() const;
+  /// Returns the age of the newest backup that any host has taken.
+  [[nodiscard]] std::optional<std::uint64_t> backup_seconds() const;
   /// Returns 0 if only the operator knows.
   [[nodiscard]] std::uint32_t wanted_voters(GroupId group) const;
   /// Returns the host's name if a shell and find_host() would both take it, and otherwise its ID.

@@ -1,7 +1,7 @@
 #include "control/control.hpp"
 
 #include "base/no_throw.hpp"
-#include "base/thread_name_posix.hpp"
+#include "base/thread_posix.hpp"
 #include "control/local_socket.hpp"
 #include "control/own_metrics.hpp"
 
@@ -9,7 +9,7 @@ namespace raftkit::control {
 
 /// The replies of the last operations are sent before the thread ends.
 Control::~Control() {
-  if (supervisor_ != nullptr) supervisor_->stopping();
+  if (at_end_) at_end_();
   if (port_) port_->stop();
   if (operations_ != nullptr) operations_->close();
   if (!thread_.joinable()) return;
@@ -22,7 +22,11 @@ Result<void> Control::listen(const config::MemberOptions& member,
                              std::shared_ptr<MetricsSink>& metrics) {
   if (member.listen_status_urls.empty()) return {};
   if (metrics == nullptr) metrics = make_own_metrics();
-  auto done = port_.emplace(io_.get_executor()).listen(member, log);
+  {
+    const base::SignalsBlocked blocked;  // The port has threads.
+    port_.emplace(io_.get_executor());
+  }
+  auto done = port_->listen(member, log);
   if (done) start_thread();
   return done;
 }
@@ -32,10 +36,13 @@ void Control::notify_systemd(const std::shared_ptr<LogSink>& log) {
   supervisor_->starting("reading the data directory, or looking for the cluster", true);
 }
 
+void Control::announce_end_of_process() {
+  if (supervisor_ != nullptr) supervisor_->stopping();
+}
+
 void Control::start_thread() {
   if (thread_.joinable()) return;
-  thread_ = std::thread([this] { io_.run(); });
-  base::set_thread_name(thread_, "raft-control");
+  thread_ = base::start_thread("raft-control", [this] { io_.run(); });
 }
 
 void Control::start(Target target) {
@@ -50,6 +57,12 @@ void Control::start(Target target) {
                        "raftkit-ctl cannot reach this member, which runs on without it",
                        {{"error", done.error().message()}});
   };
+  target.vitals->logbook().note_start(Vitals::now());
+  at_end_ = [vitals = target.vitals, has_failed = target.has_failed] {
+    if (!has_failed()) vitals->logbook().note_clean_stop();
+  };
+  target.engine->on_backup(
+      [vitals = target.vitals] { vitals->logbook().note_backup(Vitals::now()); });
   target.vitals->measure();
   operations_ = std::make_shared<Operations>(target);
   operations_->serve_peers();

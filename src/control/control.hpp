@@ -25,6 +25,9 @@ class Control {
   Control& operator=(Control&&) = delete;
   ~Control();
 
+  /// `owner` is an Instance or a HostInstance.
+  [[nodiscard]] static Control& of(auto& owner) { return *owner.control_; }
+
   /// Opens the status port if the options name one, and then sets `metrics` if that is null. The
   /// probes answer from now on. It writes nothing, so a first start that fails here can be
   /// repeated.
@@ -33,6 +36,8 @@ class Control {
                                     std::shared_ptr<MetricsSink>& metrics);
   /// Begins to tell systemd about the start.
   void notify_systemd(const std::shared_ptr<LogSink>& log);
+  /// Tells systemd that the process stops, which cannot be taken back.
+  void announce_end_of_process();
   /// Logs a warning if it fails.
   void start(Target target);
 
@@ -49,6 +54,7 @@ class Control {
   std::shared_ptr<Operations> operations_;
   std::optional<StatusPort> port_;
   std::optional<Listener> socket_;
+  std::function<void()> at_end_;
   std::thread thread_;
 };
 

@@ -14,7 +14,7 @@ namespace {
 
 struct Address {
   std::string name;
-  uid_t owner = 0;
+  struct stat lock = {};
 
   /// `call` is bind or connect.
   template <class Call>
@@ -40,7 +40,7 @@ Result<Address> address_of(const std::string& directory) {
         Errc::not_found,
         directory + " is not the data directory of a member: name the right one with --data-dir");
   }
-  Address address{socket_name(directory, lock), lock.st_uid};
+  Address address{socket_name(directory, lock), lock};
   if (address.name.size() < sizeof(sockaddr_un::sun_path)) return address;
   return Error(Errc::io_error, address.name + " is too long for a socket");
 }
@@ -79,11 +79,11 @@ Result<int> connect_locally(const std::string& data_directory) {
                        "has turned the tool off");
   }
   const OtherSide server = other_side(descriptor);
-  if (server.user == address->owner || server.user == ::geteuid() || server.user == 0)
+  if (server.user == ::geteuid() || server.user == 0 || is_member(server, address->lock))
     return descriptor;
   return give_up(descriptor,
-                 "the socket belongs to " + server.text + ", who does not own " + data_directory +
-                     "/member/lock");
+                 "the socket belongs to " + server.text + ", which is not seen to hold " +
+                     data_directory + "/member/lock: run as the member's user");
 }
 
 Result<std::string> identify_caller(int descriptor) {

@@ -22,11 +22,15 @@ namespace raftkit::control {
 struct OtherSide {
   uid_t user = 0;
   std::string text;
+  gid_t group = static_cast<gid_t>(-1);
+  pid_t process = 0;
 };
 
 [[nodiscard]] std::string socket_name(const std::string& directory, const struct stat& lock);
 [[nodiscard]] int open_local();
 [[nodiscard]] OtherSide other_side(int descriptor);
+/// Returns whether a server of another user is the member that has locked that file.
+[[nodiscard]] bool is_member(const OtherSide& server, const struct stat& lock);
 /// Returns the name of the running program, or an empty text.
 [[nodiscard]] std::string program_name();
 

@@ -22,9 +22,26 @@ std::string reason_to_wait(const ClusterView& view) {
         return view.name_of(member.host) + " is catching up";
     }
   }
-  const ClusterStatus placed = view.placement.value_or(ClusterStatus());
+  const placement::Overview& placed = view.overview;
+  if (view.has(Code::paused)) return {};
   if (!placed.moves.empty()) return "moves under way: " + std::to_string(placed.moves.size());
-  return placed.waiting.empty() || placed.is_paused ? "" : placed.waiting.front();
+  if (!placed.leaders.empty() && !placed.marks_obstacles) return {};
+  for (const std::string& each : placed.waiting) {
+    const bool lasts =
+        std::ranges::count(placed.obstacles, each, &placement::Obstacle::sentence) > 0;
+    if (!lasts) return each;
+  }
+  return {};
+}
+
+/// A host that restarts reads its own files again, and needs a new connection to each other host.
+Result<std::string> check_return(const ClusterView& view, const std::set<NodeId>& hosts) {
+  for (const Problem& each : view.problems) {
+    if (each.code == Code::certificate_expired || each.code == Code::certificate_refused ||
+        (each.code == Code::certificates_kept && hosts.contains(each.host)))
+      return Error(Errc::invalid_argument, "a member that stops could not return. " + each.text);
+  }
+  return std::string();
 }
 
 }  // namespace
@@ -92,6 +109,8 @@ Operation::Outcome Operation::dispatch() {
   is_logged_ = verb->scope != Verb::Scope::view;
   if (is_logged_) log(LogLevel::info, "control_command", "an operator has sent a command");
   auto ready = admit(*verb);
+  // A script may ask just after it has changed the TLS files.
+  if (ready && is("may-stop")) target_.vitals->measure();
   if (ready) ready = look();
   if (!ready) return std::move(ready).error();
   if (verb->scope == Verb::Scope::placement && target_.cluster == nullptr)
@@ -137,13 +156,12 @@ Operation::Outcome Operation::may_stop() {
   std::set<NodeId> hosts;
   for (const Member& each : named->empty() ? std::vector{target_.self} : *named)
     hosts.insert(each.id);
-  Result<std::string> verdict = std::string();
-  if (view_.has(Code::certificate_expired))
-    verdict = Error(Errc::invalid_argument, "a member that restarts could not connect again.");
+  Result<std::string> verdict = check_return(view_, hosts);
+  const std::string cause =
+      !verdict || view_.problems.empty() ? "" : " " + view_.problems.front().text;
   for (auto each = view_.groups.begin(); verdict && each != view_.groups.end(); ++each)
     verdict = weigh(view_, each->first, Step::stop, hosts);
   if (verdict) return done({}, "Yes: the stop takes no working quorum away.", {{"ok", true}});
-  const std::string cause = view_.problems.empty() ? "" : " " + view_.problems.front().text;
   return Reply{Reply::Kind::unwell,
                done({}, "No: " + verdict.error().message() + cause, {{"ok", false}})->text};
 }

@@ -2,6 +2,7 @@
 
 #include "base/no_throw.hpp"
 #include "base/records.hpp"
+#include "base/thread_posix.hpp"
 #include "control/local_socket.hpp"
 #include "control/operation.hpp"
 
@@ -109,6 +110,7 @@ std::stop_source Operations::start(const Result<Request>& request,
                    "8 commands of this kind are running: wait for one, or interrupt it");
     Running& own = running_.emplace_back();
     own.lane = lane;
+    const base::SignalsBlocked blocked;
     own.thread = std::jthread([this, &own, request, send, tool](const std::stop_token& stop) {
       if (tool.files != nullptr) tool.files->end_with(stop);
       send(Operation(target_, *request, stop, tool).run());

@@ -19,10 +19,10 @@ constexpr auto kKinds = std::to_array<Kind>({
     {"two_histories", critical, "members with another history run too, and may accept writes", "Stop the members of the wrong history."},
     {"host_failed", critical, "the host has failed", "Remove the cause, and start the host again."},
     {"host_refused", critical, "", "The host serves no call while this problem lasts."},
-    {"certificate_expired", critical, "", "Replace the file. The member reads it again without a restart."},
+    {"certificate_expired", critical, "", "Check the host's clock, and replace the file. The member reads it again, but needs a restart if its service manager copies the file."},
     {"host_unreachable", degraded, "", "Start it, or fix the connection to it."},
     {"host_silent", degraded, "it is connected, but does not answer", "Check whether it hangs."},
-    {"link_down", degraded, "", "Check the network and the certificates between these two."},
+    {"link_down", degraded, "", "Check the network, the firewalls and the certificates of both. The peer port must be open in both directions."},
     {"not_a_member", degraded, "it was removed or has not joined yet", "Ask another member about the cluster."},
     {"too_few_replicas", degraded, "", "The placement adds the missing replicas when a host can take them."},
     {"disk_full", degraded, "the disk is full", "Free some disk space."},
@@ -40,13 +40,22 @@ constexpr auto kKinds = std::to_array<Kind>({
     {"replica_outside", warning, "the replica is not a member of its group", "The host erases the replica when the group has confirmed the removal."},
     {"disk_low", warning, "", "Free some disk space, or enlarge the disk."},
     {"log_held", warning, "", "Get that replica working again, so that it can take a snapshot."},
-    {"certificate_expires", warning, "", "Replace the file. The member reads it again without a restart."},
+    {"certificate_expires", warning, "", "Replace the file. The member reads it again, but needs a restart if its service manager copies the file."},
     {"host_cloned", warning, "", "Stop the copy, and start it with an empty data directory."},
     {"no_descriptors", degraded, "the process has no file descriptor left", "Raise its limit, which is LimitNOFILE under systemd, or close connections."},
     {"move_stuck", degraded, "", "Remove the cause; the logs of that host and of the group's leader have details. The cluster tries another host after --replace-after."},
+    {"certificate_refused", critical, "", "Put the former certificate back, or give every host a bundle that has its CA. If the error is about a date, check the clock."},
+    {"certificates_kept", degraded, "", "Correct the files. The member reads them again without a restart."},
+    {"unclean_starts", warning, "", "Look for the cause in the host's log and in the kernel's, such as a memory limit. The warning ends after an hour, or with a clean restart."},
+    {"backup_old", warning, "", "Take a backup, and check the job that should have done so. If you take them less often or never, raise --max-backup-age or ControlOptions::max_backup_age, or set it to 0."},
+    {"paused", warning, "an operator has paused the placement, so no dead host is replaced", "Resume the placement when the list of hosts has a quorum."},
+    {"no_spare_host", warning, "no other host can take the replica", ""},
+    {"move_failed", warning, "a move to this host has failed, so the placement avoids it for a while", "Remove the cause that the host's log names."},
+    {"groups_not_placed", warning, "the host is retired, but has groups that the cluster does not place", "Run `raftkit-ctl add-group` for each of them, or move them yourself."},
+    {"files_set_aside", warning, "old replicas in member/set-aside take disk space that the groups need", "Move those files off the disk."},
 });
 // clang-format on
-static_assert(kKinds.size() == static_cast<std::size_t>(Code::move_stuck) + 1);
+static_assert(kKinds.size() == static_cast<std::size_t>(Code::files_set_aside) + 1);
 
 }  // namespace
 

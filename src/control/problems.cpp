@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "control/stakes.hpp"
+#include "control/remedies.hpp"
 
 namespace raftkit::control {
 
@@ -27,7 +27,8 @@ class Diagnosis {
     }
     for (const auto& [id, host] : view_.hosts)
       examine_host(id, host);
-    if (view_.placement) examine_moves(view_.placement->moves);
+    if (view_.placement) examine_placement(*view_.placement);
+    examine_backups();
     if (view_.list != nullptr && view_.list->is_begun && !view_.list->hosts.contains(view_.self))
       note({Code::not_a_member, view_.self});
     std::vector<Problem> all;
@@ -59,34 +60,25 @@ class Diagnosis {
     return problem;
   }
 
-  [[nodiscard]] Remedy command(const std::string& lead,
-                               std::string words,
-                               std::optional<GroupId> group,
-                               NodeId host) const {
-    if (group && view_.has_hosts) words += " --group " + word_for(*group);
-    const std::string place = host == view_.self ? "" : " on " + view_.name_of(host);
-    return {lead + " run `raftkit-ctl " + words + "`" + place + ".", words, host};
-  }
-
   void examine_group(GroupId id, const GroupView& group) {
     const Seconds seconds =
         group.replicas.empty() ? outage_of(group) : group.newest.unchanged_seconds;
     if (group.newest.members.empty() && group.replicas.empty() && view_.list != nullptr &&
         !(view_.list->is_begun && id == kHostListGroup)) {
-      const Remedy remedy{"Start the founders, or fix the connections to them."};
+      const Remedy remedy = remedies_.for_missing_founding(id);
       return note({Code::no_replica, {}, {id}, "no host that answers has created it yet", remedy});
     }
     if (group.replicas.empty())
-      return note({Code::no_replica, {}, {id}, {}, remedy_for_loss(id, group), seconds});
+      return note({Code::no_replica, {}, {id}, {}, remedies_.for_lost_quorum(group), seconds});
     if (!view_.has_quorum(group))
-      return note({Code::no_quorum, {}, {id}, {}, remedy_for_loss(id, group), seconds});
+      return note({Code::no_quorum, {}, {id}, {}, remedies_.for_lost_quorum(group), seconds});
     if (group.leader == NodeId{0}) return note({Code::no_leader, {}, {id}, {}, {}, seconds});
     const auto voters = static_cast<std::uint32_t>(
         std::ranges::count(group.newest.members, true, &MemberReport::is_voter));
     if (const std::uint32_t wanted = view_.wanted_voters(id); voters < wanted) {
       const std::string text = "only " + std::to_string(voters) + " of the " +
                                std::to_string(wanted) + " wanted replicas exist";
-      note({Code::too_few_replicas, {}, {id}, text, remedy_for_too_few(wanted), seconds});
+      note({Code::too_few_replicas, {}, {id}, text, remedies_.for_too_few(id), seconds});
     }
   }
 
@@ -99,37 +91,6 @@ class Diagnosis {
     return shortest;
   }
 
-  [[nodiscard]] Remedy remedy_for_loss(GroupId id, const GroupView& group) const {
-    const std::string lead =
-        "Start the missing voters. If they are gone for good, and not only cut off,";
-    if (check_survivor(view_, id, view_.self)) return command(lead, "recover", {}, view_.self);
-    for (const auto& [host, replica] : group.replicas) {
-      if (check_survivor(view_, id, host)) return command(lead, "recover", {}, host);
-    }
-    if (!group.replicas.empty() || id == kHostListGroup) return {};
-    return {
-        "Start a host that has a replica; `raftkit-ctl groups` names those hosts. If they are gone "
-        "for good, run `raftkit-ctl restore BACKUP-FILE " +
-        std::to_string(view_.list == nullptr ? 1 : view_.list->version.index.value) + " " +
-        view_.word_for(view_.self) + " --group " + word_for(id) + "` with the group's backup."};
-  }
-
-  [[nodiscard]] Remedy remedy_for_too_few(std::uint32_t wanted) const {
-    const auto is_usable = [](const auto& each) {
-      return each.second.state == State::up && !each.second.is_retired;
-    };
-    const std::vector<std::string>& urls = view_.hosts.at(view_.self).member.peer_urls;
-    if (std::ranges::count_if(view_.hosts, is_usable) < wanted && !urls.empty())
-      return {"Start another host with --initial-join=" + urls.front() + "."};
-    if (!view_.list->is_paused || !can_change_list()) return {};
-    return command("The placement is paused, so", "resume", {}, view_.self);
-  }
-
-  [[nodiscard]] bool can_change_list() const {
-    return view_.groups.contains(kHostListGroup) &&
-           view_.has_quorum(view_.groups.at(kHostListGroup));
-  }
-
   /// Finds what a member cannot tell itself.
   void examine_member(GroupId id, const GroupView& group, const MemberReport& member) {
     const ReplicaReport* own = group.report_of(member);
@@ -138,10 +99,7 @@ class Diagnosis {
         (own != nullptr && !own->problem.empty()) || group.leader == NodeId{0})
       return;
     if (own == nullptr && host.state == State::up && member.is_voter) {
-      const Remedy remedy =
-          view_.placement
-              ? Remedy{"The placement replaces the missing replica."}
-              : removal("The replica cannot return as the same member, so", id, member.host);
+      const Remedy remedy = remedies_.for_missing_replica(id, member.host);
       note({Code::replica_missing, member.host, {id}, {}, remedy});
     } else if (member.problem != Errc{}) {
       const std::string why = make_error_code(member.problem).message();
@@ -151,11 +109,6 @@ class Diagnosis {
       const Seconds seconds = own == nullptr ? Seconds() : own->behind_seconds;
       note({Code::replica_lags, member.host, {id}, {}, {}, seconds});
     }
-  }
-
-  [[nodiscard]] Remedy removal(const std::string& lead, GroupId id, NodeId host) const {
-    if (!weigh(view_, id, Step::remove, {host})) return {};
-    return command(lead, "remove " + view_.word_for(host), id, view_.self);
   }
 
   void examine_replica(GroupId id, const GroupView& group, NodeId host) {
@@ -170,32 +123,15 @@ class Diagnosis {
       problem = {Code::replica_outside, host, {id}, {}, {}, own.unchanged_seconds};
     }
     if (problem.code == Code::none) return;
-    problem.remedy = remedy_for_replica(problem.code, id, host);
+    problem.remedy = remedies_.for_replica(problem.code, id, host);
     note(std::move(problem));
   }
 
-  [[nodiscard]] Remedy remedy_for_replica(Code code, GroupId id, NodeId host) const {
-    const NodeId leader = view_.groups.at(id).leader;
-    const bool is_owned = view_.hosts.at(host).details.owns_replicas;
-    if (code == Code::replica_failed && is_owned)
-      return command("Remove the cause, and", "restart", id, host);
-    if (code == Code::replica_stopped && is_owned)
-      return command("To start the replica,", "restart", id, host);
-    if (code == Code::replica_suspended && leader != NodeId{0})
-      return command(
-          "Copy the replica's files if you want to analyse them. Then", "repair", id, host);
-    if (code == Code::replicas_differ && leader != NodeId{0} && leader != host) {
-      const std::string lead = "If the state on " + view_.name_of(leader) + " is the right one,";
-      return command(lead, "repair " + view_.word_for(leader), id, host);
-    }
-    if (code != Code::replica_outside || view_.placement) return {};
-    return is_owned && weigh(view_, id, Step::erase, {host})
-               ? command("If that lasts,", "erase", id, host)
-               : Remedy{"The program must erase the replica."};
-  }
-
-  void examine_moves(const std::vector<ClusterStatus::Move>& moves) {
-    for (const ClusterStatus::Move& move : moves) {
+  void examine_placement(const ClusterStatus& placed) {
+    if (placed.is_paused) note({Code::paused, {}, {}, {}, remedies_.for_pause()});
+    for (const placement::Obstacle& each : view_.overview.obstacles)
+      examine_obstacle(each);
+    for (const ClusterStatus::Move& move : placed.moves) {
       if (!move.is_stuck) continue;
       std::string text = "the move to this host makes no progress";
       if (move.last_error) text += ", and its last error is: " + move.last_error.message();
@@ -203,16 +139,58 @@ class Diagnosis {
     }
   }
 
+  /// If the host is not up, or the group has too few replicas, that is the problem already.
+  void examine_obstacle(const placement::Obstacle& obstacle) {
+    const auto host = view_.hosts.find(obstacle.host);
+    if (host == view_.hosts.end() || host->second.state != State::up) return;
+    using enum placement::Obstacle::Kind;
+    const auto is_stuck = [&](const ClusterStatus::Move& each) {
+      return each.is_stuck && each.to == obstacle.host;
+    };
+    if (obstacle.kind == host_does_not_report) {
+      const Remedy remedy{"If that lasts, check that its program sets PlacementOptions."};
+      note({Code::host_silent, obstacle.host, {}, "it does not report to the coordinator", remedy});
+    }
+    if (obstacle.kind == host_avoided && std::ranges::none_of(view_.placement->moves, is_stuck))
+      note({Code::move_failed, obstacle.host});
+    if (obstacle.kind == other_groups) note({Code::groups_not_placed, obstacle.host});
+    if (obstacle.kind == files_set_aside) note({Code::files_set_aside, obstacle.host});
+    if (obstacle.kind == no_host || obstacle.kind == no_room) {
+      const Remedy remedy = remedies_.for_lack_of_target(obstacle);
+      note({Code::no_spare_host, obstacle.host, obstacle.groups, {}, remedy});
+    }
+  }
+
+  /// A host that does not report may have taken a newer backup.
+  void examine_backups() {
+    const Seconds age = view_.backup_seconds();
+    const auto limit =
+        static_cast<std::uint64_t>(view_.control.max_backup_age / std::chrono::seconds(1));
+    const auto is_up = [](const auto& each) { return each.second.state == State::up; };
+    if (!age || limit == 0 || *age <= limit || !std::ranges::all_of(view_.hosts, is_up)) return;
+    const std::string text = "the last backup was taken " + describe_seconds(*age) + " ago";
+    note({Code::backup_old, {}, {}, text, {}, *age - limit});
+  }
+
   void examine_host(NodeId id, const HostView& host) {
     for (const Finding& each : host.details.findings)
       note({each.code, id, {}, each.text, {each.advice}, each.seconds});
+    if (!host.removed_groups.empty()) {
+      const Remedy remedy{"If that lasts, remove the cause that the host's log names."};
+      note({Code::replica_outside,
+            id,
+            host.removed_groups,
+            "the group is removed, but its replica is not erased yet",
+            remedy});
+    }
     if (!host.is_used) return;
     if (host.state == State::silent) note({Code::host_silent, id});
     const std::string name = view_.name_of(id);
     Problem lost{Code::host_unreachable, id, {}, name + " is unreachable"};
     std::size_t named = 0;
+    const bool runs = host.is_reached || (host.shows_life && host.refusal() == nullptr);
     for (const auto& [from, link] : host.broken_links) {
-      if (host.is_reached) {
+      if (runs) {
         const std::string text = view_.name_of(from) + " cannot reach " + name + " (" + link.error +
                                  "), although both are running";
         note({Code::link_down, id, {}, text, {}, link.seconds});
@@ -222,7 +200,7 @@ class Diagnosis {
             (named++ == 0 ? " from " : ", ") + view_.name_of(from) + " (" + link.error + ")";
       lost.seconds = std::min(link.seconds, lost.seconds.value_or(link.seconds));
     }
-    if (host.is_reached || (host.state != State::down && host.broken_links.empty())) return;
+    if (runs || (host.state != State::down && host.broken_links.empty())) return;
     if (const std::size_t more = host.broken_links.size() - named; more > 0)
       lost.text += (named == 0 ? " from " : " and ") + std::to_string(more) +
                    (named == 0 ? " peers" : " more");
@@ -230,33 +208,12 @@ class Diagnosis {
       if (std::ranges::count(seen.newest.members, id, &MemberReport::host) > 0)
         lost.groups.push_back(group);
     }
-    lost.remedy = remedy_for_host(id, lost.groups);
+    lost.remedy = remedies_.for_unreachable(id, lost.groups);
     note(std::move(lost));
   }
 
-  [[nodiscard]] Remedy remedy_for_host(NodeId id, const std::vector<GroupId>& groups) const {
-    const HostView& host = view_.hosts.at(id);
-    if (host.is_retired)
-      return {"The host is retired, so its replicas move when other hosts can take them."};
-    if (host.refusal() != nullptr)
-      return {
-          "A process runs at its address, but the handshake fails. Fix the cause of that error."};
-    const std::string lead = "Start it, or restart it if it hangs. If it is gone for good,";
-    if (view_.placement && can_change_list()) {
-      const auto grace = view_.options.replace_after / std::chrono::seconds(1);
-      return command("The cluster replaces a host after " +
-                         describe_seconds(static_cast<std::uint64_t>(grace)) + ". " + lead,
-                     "retire " + view_.word_for(id),
-                     {},
-                     view_.self);
-    }
-    for (const GroupId group : view_.placement ? std::vector<GroupId>() : groups) {
-      if (Remedy remedy = removal(lead, group, id); !remedy.command.empty()) return remedy;
-    }
-    return {};
-  }
-
   const ClusterView& view_;
+  const Remedies remedies_{view_};
   std::map<std::tuple<Code, NodeId, std::string, NodeId>, Problem> found_;
 };
 

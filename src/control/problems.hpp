@@ -55,6 +55,15 @@ enum class Code : std::uint8_t {
   host_cloned,
   no_descriptors,
   move_stuck,
+  certificate_refused,
+  certificates_kept,
+  unclean_starts,
+  backup_old,
+  paused,
+  no_spare_host,
+  move_failed,
+  groups_not_placed,
+  files_set_aside,
 };
 
 struct Kind {

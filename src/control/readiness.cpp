@@ -79,8 +79,17 @@ std::optional<StartWait> Readiness::check_replicas(const HostReport& own, bool i
 }
 
 bool still_serves(const HostReport& own) {
-  return own.replicas.empty() ||
-         std::ranges::any_of(own.replicas, [](const auto& each) { return each.second.is_ready; });
+  const std::map<NodeId, LinkReport>& links = own.details.links;
+  if (std::ranges::count(own.details.findings, Code::host_refused, &Finding::code) > 0)
+    return false;
+  const auto works = [](const auto& link) { return link.second.error.empty(); };
+  if (own.replicas.empty()) return links.empty() || std::ranges::any_of(links, works);
+  return std::ranges::any_of(own.replicas, [&](const auto& each) {
+    const ReplicaReport& replica = each.second;
+    const auto leader = std::ranges::find(replica.members, replica.leader, &MemberReport::id);
+    const auto link = leader == replica.members.end() ? links.end() : links.find(leader->host);
+    return replica.is_ready && (link == links.end() || works(*link));
+  });
 }
 
 }  // namespace raftkit::control

@@ -29,8 +29,8 @@ class Readiness {
   bool has_passed_ = false;
 };
 
-/// Returns whether a member or host that has been ready still is. One group without a leader must
-/// not take all its hosts out of a load balancer.
+/// Returns whether the member or host can serve any call. One group without a leader must not take
+/// all its hosts out of a load balancer.
 [[nodiscard]] bool still_serves(const HostReport& own);
 
 }  // namespace raftkit::control

@@ -72,10 +72,11 @@ void add_replica(HostReport& report, runtime::Group& group, const placement::Pla
   if (own.problem.empty()) own.problem = kind_of(own.code).text;
   if (status.failure) own.problem += ": " + status.failure->message();
   own.unchanged_seconds = seconds_in(group.engine(), group.status().unchanged_ticks());
-  if (const driver::Distances& distances = group.replica().driver().distances();
-      !distances.is_current(status.id))
-    own.behind_seconds =
-        std::max<std::uint64_t>(1, seconds_in(group.engine(), distances.ticks_behind()));
+  const driver::Distances& distances = group.replica().driver().distances();
+  own.behind_seconds =
+      distances.is_current(status.id)
+          ? 0
+          : std::max<std::uint64_t>(1, seconds_in(group.engine(), distances.ticks_behind()));
   report.has_failed = status.failure.has_value();
   if (group.id() != kHostListGroup && !report.details.held_level)
     report.details.held_level = group.replica().driver().options().lowest_hold();
@@ -113,6 +114,7 @@ LinkReport link_report(runtime::Engine& engine, NodeId other) {
   if (engine.host_requests().can_reach(other)) return {};
   const hub::Links::Outage outage = engine.hub().links().outage_of(other);
   LinkReport link{"it sends nothing", seconds_in(engine, outage.ticks)};
+  link.shows_life = engine.hub().links().shows_life(other);
   if (!outage.report) return link;
   const Error& error = outage.report->error;
   link.error = error.message();
@@ -138,7 +140,8 @@ HostReport report_of(runtime::Engine& engine,
     if (group->status().latest().membership != nullptr) add_replica(report, *group, cluster);
   }
   for (const NodeId other : engine.hub().links().hosts()) {
-    if (cluster != nullptr || report.hosts.contains(other))
+    if (cluster != nullptr || report.hosts.contains(other) ||
+        (host != nullptr && engine.hub().links().shows_life(other)))
       report.details.links[other] = link_report(engine, other);
   }
   if (const auto foreign = engine.hub().links().foreign_caller()) {

@@ -81,8 +81,11 @@ struct LinkReport {
   std::string error;  ///< empty if it works
   std::uint64_t seconds = 0;
   bool is_refused = false;  ///< The other host seems to run, but the handshake fails.
+  bool shows_life = false;  ///< One direction works, or has worked a moment ago.
 
-  static auto fields(auto& self) { return std::tie(self.error, self.seconds, self.is_refused); }
+  static auto fields(auto& self) {
+    return std::tie(self.error, self.seconds, self.is_refused, self.shows_life);
+  }
 };
 
 /// The state of a host, apart from its replicas.
@@ -92,11 +95,12 @@ struct HostDetails {
   std::map<NodeId, LinkReport> links = {};
   std::optional<std::uint64_t> free_bytes = {};
   std::optional<std::uint64_t> held_level = {};
-  bool owns_replicas = false;  ///< The tool can start and erase them.
+  bool owns_replicas = false;                        ///< The tool can start and erase them.
+  std::optional<std::uint64_t> backup_seconds = {};  ///< since this host last saved all data
 
   static auto fields(auto& self) {
-    auto& [version, findings, links, free_bytes, held_level, owns_replicas] = self;
-    return std::tie(version, findings, links, free_bytes, held_level, owns_replicas);
+    auto& [version, findings, links, free_bytes, held_level, owns_replicas, backup] = self;
+    return std::tie(version, findings, links, free_bytes, held_level, owns_replicas, backup);
   }
 };
 

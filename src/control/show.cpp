@@ -144,10 +144,6 @@ std::string summary_of(const ClusterView& view) {
          (down == 0 ? "" : harm);
 }
 
-std::vector<std::string> waiting_in(const ClusterView& view) {
-  return view.placement ? view.placement->waiting : std::vector<std::string>();
-}
-
 transport::JsonOutput json_of(const Cell& cell) {
   if (const auto* text = std::get_if<std::string>(&cell)) return *text;
   const auto* number = std::get_if<Number>(&cell);
@@ -270,8 +266,6 @@ std::string status_text(const ClusterView& view) {
             (each.seconds ? ", for " + describe_seconds(*each.seconds) : "") + "]\n    " +
             text_of(each.remedy.advice) + "\n";
   }
-  for (const std::string& reason : waiting_in(view))
-    text += "  Placement: " + text_of(reason) + ".\n";
   text += "\n" + (view.has_hosts ? hosts_table(view) : members_table(view, {})).text();
   const Table moves = moves_table(view);
   return moves.rows.empty() ? text : text + "\nThese replicas are moving:\n" + moves.text();
@@ -290,6 +284,14 @@ std::string problems_gauge(const std::vector<Problem>& problems) {
   return text;
 }
 
+std::string backup_gauge(const ClusterView& view) {
+  const Number age = view.backup_seconds();
+  if (!age) return {};
+  return "# HELP raftkit_last_backup_age_seconds The time since any host last saved all data.\n"
+         "# TYPE raftkit_last_backup_age_seconds gauge\nraftkit_last_backup_age_seconds " +
+         std::to_string(*age) + "\n";
+}
+
 std::string status_json(const ClusterView& view) {
   std::vector<std::string> sentences;
   std::ranges::transform(view.problems, std::back_inserter(sentences), &Problem::sentences);
@@ -299,9 +301,9 @@ std::string status_json(const ClusterView& view) {
       {"self", view.name_of(view.self)},
       {"program", view.title},
       {"cluster_id", to_string(view.cluster)},
+      {"backup_seconds", json_of(Cell(view.backup_seconds()))},
       {"problems", sentences},
       {"details", json_of(problems_table(view))},
-      {"waiting", waiting_in(view)},
       {"hosts", json_of(view.has_hosts ? hosts_table(view) : Table())},
       {"members", json_of(view.has_hosts ? Table() : members_table(view, {}))},
       {"groups", json_of(groups_table(view))},

@@ -23,5 +23,7 @@ using JsonFields = std::map<std::string, std::variant<bool, std::string>>;
 [[nodiscard]] std::string message_json(const std::string& message, const JsonFields& fields);
 /// Returns the gauge in Prometheus' text format, with a series for each code.
 [[nodiscard]] std::string problems_gauge(const std::vector<Problem>& problems);
+/// Returns nothing if no host has taken a backup.
+[[nodiscard]] std::string backup_gauge(const ClusterView& view);
 
 }  // namespace raftkit::control

@@ -94,6 +94,16 @@ Result<void> check_is_known(const ClusterView& view, NodeId id) {
       "the process has none of the data, stop it first");
 }
 
+/// The group may have moved since this host last heard of it, so such a host need not be a member.
+Result<void> check_both_directions(const ClusterView& view) {
+  if (view.one_way.empty()) return {};
+  return refusal(
+      view.name_of(view.one_way.front()) +
+      " runs, but a connection with it fails in one direction, so it may have newer "
+      "data. Open the peer port in both directions, or stop that process. If it has just "
+      "been switched off, try again within a minute");
+}
+
 }  // namespace
 
 Result<std::string> weigh(const ClusterView& view,
@@ -140,6 +150,7 @@ Result<void> check_survivor(const ClusterView& view, GroupId id, NodeId host) {
       continue;
     if (auto known = check_is_known(view, other); !known) return known;
   }
+  if (auto known = check_both_directions(view); !known) return known;
   if (founds_list) return {};
   if (view.has_quorum(lost)) return refusal("the group has a quorum, and needs no recovery");
   const auto own = lost.replicas.find(host);
@@ -171,7 +182,7 @@ Result<void> check_restore(const ClusterView& view, GroupId id) {
   for (const MemberReport& member : view.groups.at(id).newest.members) {
     if (auto known = check_is_known(view, member.host); !known) return known;
   }
-  return {};
+  return check_both_directions(view);
 }
 
 }  // namespace raftkit::control

@@ -19,7 +19,7 @@ const std::string_view kPageHtml = R"html(<!doctype html>
   body { max-width: 72rem; margin: 0 auto; padding: .75rem; background: var(--page); color: var(--text); font: 14px/1.45 system-ui, sans-serif; }
   h1 { margin: .2rem 0; font-size: 1.25rem; }
   h2 { margin: 1.25rem 0 .5rem; font-size: 1rem; }
-  h3, th, small, #waiting { margin: 0; color: var(--faint); font-size: .8rem; font-weight: normal; }
+  h3, th, small { margin: 0; color: var(--faint); font-size: .8rem; font-weight: normal; }
   p { margin: .5rem 0; }
   code { padding: 0 .25rem; background: var(--page); border: 1px solid var(--line); border-radius: 4px; user-select: all; }
   header, .host, .box { padding: .6rem .8rem; background: var(--card); border: 1px solid var(--line); border-radius: 6px; overflow-x: auto; }
@@ -52,7 +52,7 @@ const std::string_view kPageHtml = R"html(<!doctype html>
     td:is([title="text"], [title="problem"]) { width: 100%; }
   }
 </style>
-<header id="head"><small id="source"></small><h1 id="summary" role="status">Loading the status</h1><div id="problems"></div><div id="waiting"></div></header>
+<header id="head"><small id="source"></small><h1 id="summary" role="status">Loading the status</h1><div id="problems"></div></header>
 <main>
   <section><h2>Hosts</h2><div id="hosts"></div></section>
   <section><h2>Members</h2><div id="members" class="box"></div></section>
@@ -160,7 +160,6 @@ function show(status) {
   fill("source", [element("b", "", status.program), `, cluster ${status.cluster_id}, as ${status.self} saw it at ${new Date().toLocaleTimeString()}`]);
   fill("summary", [status.summary]);
   showProblems(status.details);
-  fill("waiting", status.waiting.slice(0, 2).map(text => element("div", "", `Placement: ${text}.`)));
   showHosts(status.hosts);
   fillTable("members", status.members, member => member.state);
   fill("moves", status.moves.slice(0, 2 * ROWS).map(move => element("span", "", `group ${move.group}: ${move.from || "new"} \u2192 ${move.to} (${move.seconds} s, ${move.bytes_left ? `${move.bytes_left} bytes` : `${move.entries_left} entries`} left)`)));

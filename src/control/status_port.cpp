@@ -107,7 +107,7 @@ HttpResponse StatusPort::answer(const std::string& path) {
     surveyed_ = view ? response(200, status_json(*view), "application/json")
                      : response(503, view.error().message());
     const std::vector failed{Problem{Code::host_failed}};
-    gauge_ = problems_gauge(view ? view->problems : failed);
+    gauge_ = view ? problems_gauge(view->problems) + backup_gauge(*view) : problems_gauge(failed);
     fresh_until_ = std::chrono::steady_clock::now() + std::chrono::seconds(1);
   }
   if (path == "/status.json") return surveyed_;
@@ -122,7 +122,8 @@ HttpResponse StatusPort::probe(const std::string& path) const {
   if (path == "/readyz" && own->start) return response(503, own->start->text + "\n");
   return path == "/livez" || still_serves(*own)
              ? response(200, "ok\n")
-             : response(503, "no replica here is healthy and has a leader\n");
+             : response(503,
+                        "no call can succeed here, because no healthy replica reaches a leader\n");
 }
 
 }  // namespace raftkit::control

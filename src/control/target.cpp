@@ -42,8 +42,8 @@ HostReport Target::make_report() const {
   report.start = readiness->check(report, *engine, cluster);
   Member& own = report.hosts[self.id];
   own = {self.id, self.name, self.peer_urls.empty() ? own.peer_urls : self.peer_urls};
-  vitals->add_to(report.details,
-                 cluster == nullptr ? std::nullopt : std::optional(cluster->kept_bytes()));
+  vitals->add_to(
+      report.details, cluster == nullptr ? std::nullopt : cluster->disk_use(), Vitals::now());
   return report;
 }
 
@@ -81,6 +81,7 @@ Result<ClusterView> Target::look(const std::stop_token& stop, const ClusterView*
     reports.emplace(other, base::decode_record<HostReport>(answer.wait(stop, kStrandPatience)));
   ClusterView view{self.id, host != nullptr};
   view.title = program_name();
+  view.control = options;
   view.cluster = engine->options().identity.cluster;
   if (cluster != nullptr) view.take(*cluster);
   view.take(std::move(reports), earlier);

@@ -24,6 +24,7 @@ struct Target {
   placement::Placement* cluster = nullptr;  ///< null without PlacementOptions
   /// Makes the next start of a single member force a new cluster, if its log still ends there.
   std::function<Result<void>(Index last)> plan_recovery = {};
+  std::function<bool()> has_failed = {};      ///< Any thread may call it.
   std::shared_ptr<Readiness> readiness = {};  ///< Control::start() sets it.
 
   /// Wakes no group. Only the engine's strand may call it.

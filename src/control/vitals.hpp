@@ -1,36 +1,57 @@
-// What a member knows about itself outside its engine: its version, disks and certificates.
+// What a member knows about itself outside its engine: its version, disks, certificates and past.
 #pragma once
 
 #include <mutex>
 
 #include "raftkit/config_member.hpp"
 
+#include "control/logbook.hpp"
 #include "control/report.hpp"
-#include "tls/expiry_watch.hpp"
+#include "tls/forecast.hpp"
 
 namespace raftkit::control {
 
 /// Thread-safe.
 class Vitals {
  public:
-  Vitals(const config::MemberOptions& member, std::uint32_t program_version);
+  using Time = Logbook::Time;
+  /// What is watched beside the member's options.
+  struct Sources {
+    storage::Disk* disk = nullptr;  ///< It must outlive each call of measure().
+    TlsOptions peer_tls = {};       ///< as the peer port uses them
+    std::vector<std::string> peer_urls = {};
+    std::uint32_t program_version = 0;
+    /// Set on a placed host, which measures the disk of its groups by itself.
+    std::optional<std::uint32_t> max_disk_use = {};
+  };
 
-  [[nodiscard]] const std::shared_ptr<tls::ExpiryWatch>& certificates() const { return watch_; }
-  /// Asks the file systems for their free space, which may block.
+  Vitals(const config::MemberOptions& member, const Sources& sources);
+
+  [[nodiscard]] static Time now();
+  [[nodiscard]] Logbook& logbook() { return logbook_; }
+  /// Looks at the disks and the TLS files, which may block.
   void measure();
-  /// `kept_bytes` is a placed host's own limit for its free disk space.
-  void add_to(HostDetails& details, std::optional<std::uint64_t> kept_bytes);
+  /// `groups_disk` is what a placed host has measured. It does not block.
+  void add_to(HostDetails& details, const std::optional<placement::DiskUse>& groups_disk, Time now);
 
  private:
-  void review();
+  void add_certificates(std::vector<Finding>& findings, Time now) const;
+  void add_disks(HostDetails& details, std::vector<placement::DiskUse> disks, Time now);
 
-  const std::vector<std::string> directories_;
+  storage::Disk* const disk_;
+  const std::uint32_t max_disk_use_;
+  std::vector<std::string> directories_;
   const std::string version_;
-  const std::shared_ptr<tls::ExpiryWatch> watch_;
-  std::mutex mutex_;                           // guards what follows
-  std::optional<placement::DiskSpace> space_;  // of the disk with less free space
-  std::optional<std::uint64_t> kept_bytes_;
-  std::optional<std::chrono::steady_clock::time_point> low_since_;
+  Logbook logbook_;
+
+  std::mutex measuring_;  // guards these two
+  std::optional<tls::Forecast> peer_tls_;
+  std::optional<tls::Forecast> status_tls_;
+
+  std::mutex mutex_;  // guards what follows
+  std::vector<placement::DiskUse> disks_;
+  tls::Forecast::Outlook certificates_;
+  std::optional<Time> low_since_;
 };
 
 }  // namespace raftkit::control

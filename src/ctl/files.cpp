@@ -20,11 +20,10 @@ bool only_reads(Kind kind) {
 
 }  // namespace
 
-Files::Files(const control::Request& request, const std::string& data_directory)
+Files::Files(const control::Request& request, control::OtherSide member)
     : path_(request.opens_files ? request.words.at(1) : ""),
-      may_write_(request.words.front() == "backup") {
-  (void)::stat((data_directory + "/member/lock").c_str(), &members_lock_);
-}
+      may_write_(request.words.front() == "backup"),
+      member_(std::move(member)) {}
 
 Files::~Files() {
   if (!unfinished_.empty()) (void)disk_.remove_file(unfinished_);
@@ -92,10 +91,7 @@ Result<void> Files::write(const FileCall& call) {
     case Kind::remove:
       return disk_.remove_file(call.path);
     case Kind::make_directory:
-      if (std::error_code unknown; std::filesystem::is_directory(call.path, unknown)) return {};
-      if (auto made = disk_.create_directories(call.path); !made) return made;
-      give_to_member(call.path);
-      return {};
+      return make_directory(call.path);
     case Kind::sync_directory:
       return disk_.sync_directory(call.path);
     case Kind::open:
@@ -104,6 +100,24 @@ Result<void> Files::write(const FileCall& call) {
       break;
   }
   return Errc::not_supported;
+}
+
+/// The member's user must be able to pass through the parents that root creates.
+Result<void> Files::make_directory(const std::filesystem::path& path) {
+  using std::filesystem::perms;
+  std::error_code ignored;
+  if (std::filesystem::is_directory(path, ignored)) return {};
+  std::vector<std::filesystem::path> parents;
+  for (auto each = (path / "").parent_path().parent_path();
+       each.has_relative_path() && !std::filesystem::exists(each, ignored);
+       each = each.parent_path())
+    parents.push_back(each);
+  if (auto made = disk_.create_directories(path); !made) return made;
+  for (const std::filesystem::path& each : parents)
+    std::filesystem::permissions(
+        each, perms::owner_all | perms::group_exec | perms::others_exec, ignored);
+  give_to_member(path);
+  return {};
 }
 
 Result<void> Files::create(const std::string& path) {
@@ -131,8 +145,7 @@ Result<void> Files::lock(const std::string& path) {
 /// The member's user must be able to start from a backup that root has taken.
 void Files::give_to_member(const std::string& path) const {
   if (::geteuid() != 0) return;
-  [[maybe_unused]] const int ignored =
-      ::lchown(path.c_str(), members_lock_.st_uid, members_lock_.st_gid);
+  [[maybe_unused]] const int ignored = ::lchown(path.c_str(), member_.user, member_.group);
 }
 
 }  // namespace raftkit::ctl

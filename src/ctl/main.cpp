@@ -115,7 +115,7 @@ Result<Reply> exchange(const Arguments& given) {
   }
   if (!socket) return socket.error();
   send_record(*socket, base::encode_record(given.request));
-  Files files(given.request, given.data_directory);
+  Files files(given.request, control::other_side(*socket));
   auto reply = receive(*socket, waiting, files);
   (void)::close(*socket);
   return reply;

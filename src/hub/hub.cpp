@@ -172,6 +172,7 @@ Replica* Hub::find_or_deny(NodeId host, const Notice& notice) {
 
 void Hub::receive(Envelope&& envelope, StoreId store) {
   if (context_.links.is_foreign(envelope.from)) return;
+  context_.links.on_message(envelope.from);
   const Notice address{
       NoticeKind::wake, envelope.group, sender_of(envelope), receiver_of(envelope)};
   if (Replica* replica = find_or_deny(envelope.from, address))

@@ -110,9 +110,11 @@ PeerAddress Links::address_of(NodeId host, const Link& link) const {
 
 void Links::on_report(const PeerReport& report) {
   constexpr std::uint64_t repeated_within_milliseconds = 45'000;
+  const std::uint64_t repeated_at =
+      now_ + repeated_within_milliseconds / options_.tick_milliseconds;
   if (report.state == PeerState::rejected && report.by == PeerReport::By::us &&
       (report.error == Errc::cluster_mismatch || report.error == Errc::member_mismatch))
-    misdirected_until_ = now_ + repeated_within_milliseconds / options_.tick_milliseconds;
+    misdirected_until_ = repeated_at;
   const auto at = links_.find(report.peer);
   if (at == links_.end()) return;
   Link& link = at->second;
@@ -132,13 +134,21 @@ void Links::on_report(const PeerReport& report) {
       break;
     case PeerState::refused:
       link.heard_since.reset();
+      link.alive_until = 0;
       break;
     case PeerState::rejected:
+      if (report.error != Errc::member_mismatch) link.alive_until = repeated_at;
       if (report.error == Errc::duplicate_member) clone_ = {report, now_};
       break;
     case PeerState::dropping:
       break;
   }
+}
+
+/// A member without a leader asks for votes at least once in two election timeouts.
+void Links::on_message(NodeId host) {
+  if (const auto at = links_.find(host); at != links_.end())
+    at->second.alive_until = now_ + 3 * std::uint64_t{options_.election_timeout_ticks};
 }
 
 Links::Arrival Links::on_notices(NodeId host, const Notices& notices) {
@@ -300,6 +310,11 @@ bool Links::takes_commit_notices(NodeId host) const {
 bool Links::is_heard(NodeId host) const {
   const Link* link = find(host);
   return link != nullptr && link->heard_since;
+}
+
+bool Links::shows_life(NodeId host) const {
+  const Link* link = find(host);
+  return link != nullptr && (link->connection || link->heard_since || now_ < link->alive_until);
 }
 
 Links::Outage Links::outage_of(NodeId host) const {

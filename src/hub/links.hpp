@@ -51,6 +51,7 @@ class Links {
   // --- inputs
 
   void on_report(const PeerReport& report);
+  void on_message(NodeId host);
   enum class Arrival : std::uint8_t {
     unknown_host,  ///< or a foreign one
     in_order,
@@ -85,6 +86,8 @@ class Links {
   /// The host has granted a ticket, or cannot be asked for one.
   [[nodiscard]] bool admits_snapshot(NodeId host) const;
   [[nodiscard]] bool is_heard(NodeId host) const;
+  /// Returns whether this host is connected to `host`, or has lately received anything from it.
+  [[nodiscard]] bool shows_life(NodeId host) const;
   [[nodiscard]] std::uint64_t origin() const { return origin_; }
   /// Returns whether the host's last beat was foreign. Nothing that it sends may be used.
   [[nodiscard]] bool is_foreign(NodeId host) const { return foreign_.contains(host); }
@@ -132,7 +135,8 @@ class Links {
 
     std::optional<std::uint64_t> heard_since;
     std::uint64_t heard_at = 0;
-    std::uint64_t beat_ticks = 1;  // between its beats
+    std::uint64_t alive_until = 0;  // after a message, or a handshake that this host has refused
+    std::uint64_t beat_ticks = 1;   // between its beats
     std::uint64_t epoch = 0;
     std::uint64_t expected_number = 0;
     bool wants_beats = false;

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <filesystem>
 #include <getopt.h>
+#include <iomanip>
 #include <iostream>
 #include <string>
 #include <string_view>
@@ -268,10 +269,16 @@ int verify_cluster_backup(const Arguments& arguments, ProgressLine& line) {
   }
   line.clear();
   if (arguments.json) {
-    inspect::print_json(std::cout, manifest.hashes.size(), damages);
+    inspect::print_json(std::cout, manifest, damages);
     std::cout << '\n';
   } else {
     std::cout << "the backup of a cluster with " << manifest.hashes.size() << " groups\n";
+    if (std::tm parts = {}; manifest.taken) {
+      const auto time = static_cast<std::time_t>(manifest.taken->unix_seconds);
+      (void)gmtime_r(&time, &parts);
+      std::cout << "taken at " << std::put_time(&parts, "%FT%TZ") << " from the cluster "
+                << to_string(manifest.taken->cluster) << '\n';
+    }
     for (const std::string& each : damages)
       std::cout << "damaged: " << each << '\n';
     if (damages.empty()) std::cout << "no damage found\n";

@@ -9,6 +9,7 @@
 #include "raftkit/backup.hpp"
 
 #include "inspect/inspection.hpp"
+#include "placement/cluster_backup.hpp"
 
 namespace raftkit::inspect {
 
@@ -22,7 +23,9 @@ void print_json(std::ostream& out, const Report& report);
 void print_text(std::ostream& out, const std::string& file, const BackupInfo& backup);
 void print_json(std::ostream& out, const std::string& file, const BackupInfo& backup);
 /// The same for the backup of a cluster with that many groups.
-void print_json(std::ostream& out, std::size_t groups, const std::vector<std::string>& damages);
+void print_json(std::ostream& out,
+                const placement::Manifest& backup,
+                const std::vector<std::string>& damages);
 
 /// As both spell it; "unknown" for what a newer release may have written.
 [[nodiscard]] std::string_view name_of(RecordReport::Kind kind);

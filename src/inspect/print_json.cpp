@@ -174,8 +174,15 @@ void print_json(std::ostream& out, const std::string& file, const BackupInfo& ba
                                {"content_bytes", backup.content_bytes}});
 }
 
-void print_json(std::ostream& out, std::size_t groups, const std::vector<std::string>& damages) {
-  out << transport::json_text({{"groups", groups}, {"damages", damages}});
+void print_json(std::ostream& out,
+                const placement::Manifest& backup,
+                const std::vector<std::string>& damages) {
+  transport::JsonOutput json = {{"groups", backup.hashes.size()}, {"damages", damages}};
+  if (backup.taken) {
+    json["unix_seconds"] = backup.taken->unix_seconds;
+    json["cluster_id"] = to_string(backup.taken->cluster);
+  }
+  out << transport::json_text(json);
 }
 
 }  // namespace raftkit::inspect

@@ -1,7 +1,6 @@
 #include "logging/file_writer.hpp"
 
 #include <chrono>
-#include <csignal>
 #include <unistd.h>
 #include <utility>
 
@@ -10,14 +9,8 @@ namespace raftkit::logging {
 FileWriter::FileWriter(std::function<void(std::string_view)> write)
     : write_(std::move(write)), process_(::getpid()) {
   using Worker = base::Worker<std::string>;
-  // A program may block its signals only after it has made its log, and then wait for them.
-  sigset_t all;
-  sigset_t before;
-  sigfillset(&all);
-  ::pthread_sigmask(SIG_BLOCK, &all, &before);
   auto worker =
       std::make_unique<Worker>("raftkit-log", [this](const auto& lines) { write_all(lines); });
-  ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
   worker_.reset(worker.release(), [process = process_](Worker* ended) {
     if (::getpid() == process) std::default_delete<Worker>()(ended);
   });

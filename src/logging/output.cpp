@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <climits>
+#include <cstdlib>
 #include <fcntl.h>
 #include <filesystem>
 #include <poll.h>
@@ -52,6 +53,14 @@ Result<Output> Output::open(const std::string& name) {
   const int descriptor = open_file(name);
   if (descriptor < 0) return Error(Errc::io_error, std::generic_category().message(errno));
   return Output(name, descriptor);
+}
+
+/// systemd names the device and the inode of the stream that it has connected.
+bool Output::is_journal() const {
+  const char* const stream = std::getenv("JOURNAL_STREAM");  // NOLINT(concurrency-mt-unsafe)
+  struct stat own = {};
+  return stream != nullptr && ::fstat(descriptor_, &own) == 0 &&
+         stream == std::to_string(own.st_dev) + ":" + std::to_string(own.st_ino);
 }
 
 Output::Output(Output&& other) noexcept

@@ -32,6 +32,8 @@ class Output {
   [[nodiscard]] const std::string& name() const { return name_; }
   /// Returns whether it is a regular file, for which write() may block for any time.
   [[nodiscard]] bool is_file() const;
+  /// Returns whether it leads to systemd's journal.
+  [[nodiscard]] bool is_journal() const;
   /// Returns the number of lines lost since the last successful write.
   [[nodiscard]] std::size_t lost() const { return lost_; }
   /// Returns the system's reason why the last line was lost.

@@ -61,6 +61,13 @@ std::string_view level_name(Format format, SpdlogLevel level) {
   return is_zap ? "error" : "E";
 }
 
+// The journal takes this prefix of sd-daemon(3) off the line.
+std::string_view priority_of(SpdlogLevel level) {
+  if (level == spdlog::level::debug) return "<7>";
+  if (level == spdlog::level::info) return "<6>";
+  return level == spdlog::level::warn ? "<4>" : "<3>";
+}
+
 // etcd's name of a level, as "%*" in a pattern.
 class LevelFlag final : public spdlog::custom_flag_formatter {
  public:
@@ -104,6 +111,7 @@ class OutputSink final : public spdlog::sinks::base_sink<std::mutex> {
  protected:
   void sink_it_(const spdlog::details::log_msg& message) override {
     spdlog::memory_buf_t line;
+    if (is_journal_) line.append(priority_of(message.level));
     formatter_->format(message, line);
     if (!writer_) return write({line.data(), line.size()});
     if (writer_->add({line.data(), line.size()})) {
@@ -130,6 +138,7 @@ class OutputSink final : public spdlog::sinks::base_sink<std::mutex> {
   }
 
   Output output_;
+  const bool is_journal_ = output_.is_journal();
   std::atomic<std::size_t> gap_ = 0;
   std::size_t dropped_ = 0;           // because the writer was too far behind
   std::optional<FileWriter> writer_;  // last: its thread uses the others

@@ -17,6 +17,16 @@ namespace {
 constexpr std::string_view kManifestHead = "raftkit cluster backup ";
 constexpr std::string_view kHashDigits = "0123456789abcdef";
 
+/// An editor may change the white space, and add a byte order mark.
+std::string single_spaced(const std::string& text) {
+  constexpr std::string_view mark = "\xEF\xBB\xBF";
+  std::istringstream words(text.substr(text.starts_with(mark) ? mark.size() : 0));
+  std::string result;
+  for (std::string word; words >> word;)
+    result += word + " ";
+  return result;
+}
+
 Result<std::string> hash_of_file(storage::Disk& disk, const std::string& path) {
   const auto file = disk.open_readable(path);
   if (!file) return file.error();
@@ -133,6 +143,8 @@ Result<void> write_groups(Placement& cluster,
   const ClusterStatus status = cluster.status();
   Manifest manifest{
       {}, {status.removed_groups.begin(), status.removed_groups.end()}, cluster.list()->range};
+  const auto now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::seconds(1);
+  manifest.taken = {static_cast<std::uint64_t>(now), cluster.engine().options().identity.cluster};
   for (const GroupId group : status.groups) {
     const auto written = back_up_group(cluster, group, unnamed, counting, stop);
     const auto hash = written ? hash_of_file(disk, unnamed) : written.error();
@@ -159,6 +171,8 @@ std::string Manifest::text() const {
   if (range)
     text = std::string(kManifestHead) + "3\nrange " + std::to_string(range->first.value) + " " +
            std::to_string(range->count) + "\n";
+  if (range && taken)
+    text += "taken " + std::to_string(taken->unix_seconds) + " " + to_string(taken->cluster) + "\n";
   for (const GroupId group : removed)
     text += "removed " + std::to_string(group.value) + "\n";
   for (const auto& [group, hash] : hashes)
@@ -166,8 +180,8 @@ std::string Manifest::text() const {
   return text + "end " + to_hex(crc32c(std::as_bytes(std::span(text)))) + "\n";
 }
 
-Result<Manifest> Manifest::parse(std::string text) {
-  std::erase(text, '\r');
+Result<Manifest> Manifest::parse(const std::string& given) {
+  const std::string text = single_spaced(given);
   const Error damaged(Errc::corrupt_data, "the manifest is damaged or incomplete");
   if (!text.starts_with(kManifestHead)) return damaged;
   std::istringstream words(text.substr(kManifestHead.size()));
@@ -177,12 +191,14 @@ Result<Manifest> Manifest::parse(std::string text) {
   Manifest manifest;
   for (std::string word, hash; words >> word >> number;) {
     if (word == "range") words >> manifest.range.emplace(GroupRange{GroupId{number}}).count;
+    if (word == "taken")
+      words >> std::hex >> manifest.taken.emplace(Taken{number}).cluster.value >> std::dec;
     if (word == "removed") manifest.removed.insert(GroupId{number});
     if (word == "group" && words >> hash &&
         hash.find_first_not_of(kHashDigits) == std::string::npos)
       manifest.hashes[GroupId{number}] = hash;
   }
-  if (manifest.text() != text || manifest.hashes.empty()) return damaged;
+  if (single_spaced(manifest.text()) != text || manifest.hashes.empty()) return damaged;
   return manifest;
 }
 
@@ -229,15 +245,11 @@ Result<ListedBy> back_up_cluster(Placement& cluster,
   if (!lock) return lock.error();
   done = write_groups(cluster, directory, {&disk, options.progress}, stop);
   tidy_up(disk, directory);
-  if (done && is_confirmed) return ListedBy::quorum;
-  if (done) {
-    cluster.log().log(LogLevel::warn, "backup_list_unconfirmed", kUnconfirmedList);
-    return ListedBy::this_host;
-  }
-  std::string why = done.error().message();
-  for (const std::string& reason : cluster.status().waiting)
-    why += "; " + reason;
-  return Error(done.error().code(), why);
+  if (!done) return std::move(done).error();
+  if (!options.may_be_stale) cluster.engine().note_backup();
+  if (is_confirmed) return ListedBy::quorum;
+  cluster.log().log(LogLevel::warn, "backup_list_unconfirmed", kUnconfirmedList);
+  return ListedBy::this_host;
 }
 
 }  // namespace raftkit::placement

@@ -19,8 +19,13 @@ inline constexpr const char* kManifestName = "/MANIFEST";
 
 /// docs/storage-format.md specifies its text.
 struct Manifest {
+  struct Taken {
+    std::uint64_t unix_seconds = 0;  ///< at which the backup began
+    ClusterId cluster = {};
+  };
+
   /// Errors: corrupt_data · not_supported.
-  [[nodiscard]] static Result<Manifest> parse(std::string text);
+  [[nodiscard]] static Result<Manifest> parse(const std::string& given);
   [[nodiscard]] static Result<Manifest> read(storage::Disk& disk, const std::string& path);
   [[nodiscard]] std::string text() const;
 
@@ -33,6 +38,8 @@ struct Manifest {
   std::map<GroupId, std::string> hashes;  ///< of the files
   std::set<GroupId> removed = {};
   std::optional<GroupRange> range = {};
+  std::optional<Taken> taken =
+      {};  ///< It is written only beside `range`, which release 0.7.0 lacks too.
 };
 
 /// Who has said which groups a backup needs.

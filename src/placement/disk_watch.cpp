@@ -1,12 +1,24 @@
 #include "placement/disk_watch.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <limits>
 #include <utility>
+
+#include "raftkit/storage.hpp"
 
 #include "base/no_throw.hpp"
 
 namespace raftkit::placement {
+
+DiskSpace space_of(storage::Disk& disk, const std::string& directory) {
+  DiskSpace space{.reserve_bytes = storage::WalLogOptions().reserve_bytes};
+  if (const auto free = disk.free_bytes(directory)) space.free_bytes = *free;
+  std::error_code failed;
+  const std::filesystem::space_info system = std::filesystem::space(directory, failed);
+  if (!failed) space.used_bytes = system.capacity - system.free;
+  return space;
+}
 
 /// The host's own data cap the share that it keeps free. Otherwise a small cluster could never heal
 /// on a large shared disk that is 90 % full, although 50 GB are free.

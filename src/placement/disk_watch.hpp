@@ -5,9 +5,14 @@
 #include <map>
 #include <vector>
 
+#include "raftkit/disk.hpp"
+
 #include "placement/site.hpp"
 
 namespace raftkit::placement {
+
+/// Measures the disk that holds `directory`. It may block.
+[[nodiscard]] DiskSpace space_of(storage::Disk& disk, const std::string& directory);
 
 /// Returns the free space below which a host with `own_bytes` of data is above its limit.
 [[nodiscard]] std::uint64_t bytes_to_keep(const DiskSpace& space,
@@ -22,6 +27,7 @@ class DiskWatch {
 
   void tick();
   [[nodiscard]] DiskUse use_of(const std::vector<GroupId>& stored) const;
+  [[nodiscard]] bool has_measured() const { return next_tick_ > 0; }
   /// Returns whether a copy of the group's replica would leave the log its reserve.
   [[nodiscard]] bool can_copy(GroupId group) const;
 

@@ -133,16 +133,55 @@ struct ShownMove : Order {
   }
 };
 
+/// A reason to wait that does not pass by itself.
+struct Obstacle {
+  /// On the wire: never reuse a value.
+  enum class Kind : std::uint8_t {
+    known,  ///< The status finds the cause by itself, such as a pause or a full disk.
+    founders_missing,
+    hosts_missing,
+    host_does_not_report,
+    host_avoided,
+    other_groups,
+    files_set_aside,
+    no_host,  ///< for a replica that leaves `host`, or for an additional one if that is 0
+    no_room,  ///< likewise
+  };
+
+  Kind kind = Kind::known;
+  std::string sentence;  ///< as in Overview::waiting
+  NodeId host = {};
+  std::vector<GroupId> groups = {};
+
+  static auto fields(auto& self) {
+    return std::tie(self.kind, self.sentence, self.host, self.groups);
+  }
+};
+
 /// What the coordinator has made of its last round, for ClusterStatus.
 struct Overview {
   std::map<NodeId, std::uint64_t> leaders = {};  ///< of each host that has reported
   std::vector<ShownMove> moves = {};
   std::vector<std::string> waiting = {};
   std::vector<NodeId> with_other_groups =
-      {};  ///< hosts with replicas of groups that are not listed
+      {};                                ///< hosts with replicas of groups that are not listed
+  bool unused = false;                   ///< It keeps the numbers of the later fields.
+  std::vector<Obstacle> obstacles = {};  ///< those of `waiting` that last
+  bool marks_obstacles = false;          ///< A coordinator of release 0.7.0 does not.
 
-  static auto fields(auto& self) {  // Release 0.7.0 reads a fifth field.
-    return std::tie(self.leaders, self.moves, self.waiting, self.with_other_groups);
+  void add(Obstacle obstacle) {
+    waiting.push_back(obstacle.sentence);
+    obstacles.push_back(std::move(obstacle));
+  }
+
+  static auto fields(auto& self) {
+    return std::tie(self.leaders,
+                    self.moves,
+                    self.waiting,
+                    self.with_other_groups,
+                    self.unused,
+                    self.obstacles,
+                    self.marks_obstacles);
   }
 };
 

@@ -164,11 +164,15 @@ Result<Bytes> Placement::on_poll(const Bytes& request) {
 
 /// The routes then work even while the list has no quorum.
 void Placement::seek_list() {
-  publish(
-      {.waiting = {founding_.obstacle().empty() ? "no coordinator polls this host; it is founding, "
-                                                  "joining or cut off, or the list of "
-                                                  "hosts has no quorum"
-                                                : founding_.obstacle()}});
+  Overview own;
+  if (founding_.obstacle().empty()) {
+    own.waiting.emplace_back(
+        "no coordinator polls this host; it is founding, joining or cut off, or the list of hosts "
+        "has no quorum");
+  } else {
+    own.add({Obstacle::Kind::founders_missing, founding_.obstacle()});
+  }
+  publish(own);
   site_.read_list(Site::Freshness::local, [](bool) {});
   site_.search();
   std::vector<NodeId> hosts = site_.peers();
@@ -327,8 +331,14 @@ std::string_view Placement::refusal() const {
   return site_.is_impostor() ? site_.belonging().refusal() : site_.objection();
 }
 
-std::uint64_t Placement::kept_bytes() const {
-  return disk_.use_of(site_.catalog().groups()).kept_bytes;
+std::optional<DiskUse> Placement::disk_use() const {
+  if (!disk_.has_measured()) return {};
+  return disk_.use_of(site_.catalog().groups());
+}
+
+Overview Placement::overview() const {
+  const std::lock_guard lock(mutex_);
+  return shown_;
 }
 
 ClusterStatus Placement::status() const {

@@ -52,7 +52,9 @@ class Placement final : public runtime::HostLayer {
   /// Gives the hosts of a group's voters, with the leader first if it has one.
   void locate(GroupId group, detail::Completion<Result<std::vector<Member>>> done);
   [[nodiscard]] ClusterStatus status() const;
+  [[nodiscard]] Overview overview() const;
   [[nodiscard]] HostListPtr list() const;
+  [[nodiscard]] runtime::Engine& engine() const { return site_.engine(); }
   [[nodiscard]] const PlacementOptions& options() const { return site_.setup().options; }
 
   // Only the strand may call these five.
@@ -62,8 +64,7 @@ class Placement final : public runtime::HostLayer {
   [[nodiscard]] bool is_left_behind(GroupId group) const { return site_.is_left_behind(group); }
   /// Returns why the host serves nothing, or an empty text.
   [[nodiscard]] std::string_view refusal() const;
-  /// Returns the free disk space below which the host is above its limit.
-  [[nodiscard]] std::uint64_t kept_bytes() const;
+  [[nodiscard]] std::optional<DiskUse> disk_use() const;
 
  private:
   void tick() override;

@@ -11,6 +11,16 @@ namespace raftkit::placement {
 
 namespace {
 
+using enum Obstacle::Kind;
+
+std::string sentence_about(const std::set<GroupId>& groups, const std::string& reason) {
+  const GroupId first = *groups.begin();
+  std::string text =
+      first == kHostListGroup ? "the list of hosts" : "group " + std::to_string(first.value);
+  if (groups.size() > 1) text += " and " + std::to_string(groups.size() - 1) + " more";
+  return text + ": " + reason;
+}
+
 void take_leaders_view(ListedGroup& group, const LedGroup& led, const Survey& survey) {
   group.hosts.clear();
   for (const SeenMember& member : led.members) {
@@ -142,9 +152,9 @@ void Planner::review_absence(NodeId id, const ListedHost& listed) {
   if (listed.is_retired || listed.is_dead) return;
   are_hosts_known_ = are_hosts_known_ && silence >= rules_.steady_ticks;
   if (seen.replaced_at) return say(id, " has another data directory, and gets new replicas");
-  say(id,
-      silence == 0 ? " does not report; if it runs, check that it has PlacementOptions"
-                   : " is unreachable, and is replaced when replace_after has passed");
+  if (silence > 0)
+    return say(id, " is unreachable, and is replaced when replace_after has passed", known);
+  say(id, " does not report; if it runs, check that it has PlacementOptions", host_does_not_report);
 }
 
 /// Hosts that work side by side may share a name, so that counts only for a host without replicas.
@@ -177,7 +187,9 @@ void Planner::review_report(NodeId id, const ListedHost& listed, const HostRepor
                            [this](GroupId each) { return survey_.groups.contains(each); })) {
     plan_.overview.with_other_groups.push_back(id);
     if (listed.is_retired)
-      say(id, " has groups that the cluster does not place; add them, or move them yourself");
+      say(id,
+          " has groups that the cluster does not place; add them, or move them yourself",
+          other_groups);
   }
   if (listed.is_dead) plan_.change.dead[id] = false;
   if (given.member != listed.member || given.zone != listed.zone ||
@@ -187,11 +199,12 @@ void Planner::review_report(NodeId id, const ListedHost& listed, const HostRepor
     return plan_.change.described.push_back(given);
   }
   if (listed.is_retired || listed.is_dead) return;
-  if (!report.can_take) return say(id, " is full or failing, and gets no replicas");
+  if (!report.can_take) return say(id, " is full or failing, and gets no replicas", known);
   if (std::ranges::any_of(survey_.hosts.at(id).failed_at,
                           [this](const auto& each) { return is_recent(each.second); })) {
     avoided_.push_back(id);
-    return say(id, " is avoided for now, because a move to it has failed; see its log");
+    return say(
+        id, " is avoided for now, because a move to it has failed; see its log", host_avoided);
   }
   targets_.push_back(id);
 }
@@ -204,11 +217,12 @@ bool Planner::may_move() {
       std::ranges::count_if(list_.hosts, [](const auto& each) { return !each.second.is_retired; }));
   const bool are_many = missing_.size() > std::max<std::size_t>(1, all / 4);
   if (are_many) {
-    waiting.push_back(
-        std::to_string(missing_.size()) + " of " + std::to_string(all) +
-        " hosts are missing, so no replica moves; retire those that are gone for good");
+    plan_.overview.add(
+        {hosts_missing,
+         std::to_string(missing_.size()) + " of " + std::to_string(all) +
+             " hosts are missing, so no replica moves; retire those that are gone for good"});
   }
-  if (list_.is_paused) waiting.emplace_back("an operator has paused the placement");
+  if (list_.is_paused) plan_.overview.add({known, "an operator has paused the placement"});
   if (!is_calm_ && waiting.empty())
     waiting.emplace_back(
         "the replicas are evened out when all hosts have been reporting for a while");
@@ -352,18 +366,22 @@ void Planner::name_files_set_aside() {
     if (mebibytes == 0) continue;
     say(host,
         " has " + std::to_string(mebibytes) +
-            " MiB of old replicas in member/set-aside; move those files off its disk to make room");
+            " MiB of old replicas in member/set-aside; move those files off its disk to make room",
+        files_set_aside);
   }
 }
 
 void Planner::describe_waits() {
-  for (const auto& [reason, groups] : waiting_) {
-    const GroupId first = std::ranges::min(groups);
-    std::string text =
-        first == kHostListGroup ? "the list of hosts" : "group " + std::to_string(first.value);
-    if (groups.size() > 1) text += " and " + std::to_string(groups.size() - 1) + " more";
-    plan_.overview.waiting.push_back(text.append(": ").append(reason));
+  plan_.overview.marks_obstacles = true;
+  for (const auto& [cause, groups] : without_target_) {
+    const auto& [kind, from] = cause;
+    const char* const reason = kind == no_room ? "no host has room for a replica; add a host"
+                                               : "no host can take a replica; add a host";
+    plan_.overview.add(
+        {kind, sentence_about(groups, reason), from, {groups.begin(), groups.end()}});
   }
+  for (const auto& [reason, groups] : waiting_)
+    plan_.overview.waiting.push_back(sentence_about(groups, reason));
 }
 
 }  // namespace raftkit::placement

@@ -168,9 +168,9 @@ void Planner::replace(Group& group, NodeId from) {
 void Planner::explain_lack_of_target(const Group& group, NodeId from) {
   lacks_room_ = true;
   if (target_for(group, from, targets_) != NodeId{0}) {
-    return wait(group.id,
-                room_.has_moves() ? "other moves must end first"
-                                  : "no host has room for a replica; add a host");
+    if (room_.has_moves()) return wait(group.id, "other moves must end first");
+    without_target_[{Obstacle::Kind::no_room, from}].insert(group.id);
+    return;
   }
   // The advice to add a host would be wrong if a spare host only has to erase its old replica.
   const auto has_old_replica = [&](NodeId host) {
@@ -179,7 +179,7 @@ void Planner::explain_lack_of_target(const Group& group, NodeId from) {
   if (std::ranges::any_of(targets_, has_old_replica))
     return wait(group.id, "an old replica has yet to be erased");
   if (group.id != kHostListGroup || from != NodeId{0})
-    wait(group.id, "no host can take a replica; add a host");
+    without_target_[{Obstacle::Kind::no_host, from}].insert(group.id);
 }
 
 /// It prefers the smallest replica that suffices, and otherwise the largest.
@@ -208,10 +208,11 @@ void Planner::relieve(NodeId host) {
   }
   if (own.empty() || room_.excess_of(host) == 0) return;
   const std::string& zone = list_.hosts.at(host).zone;
+  if (room_.has_moves()) return say(host, " is low on disk space, and other moves must end first");
   say(host,
-      room_.has_moves() ? " is low on disk space, and other moves must end first"
-                        : " is low on disk space, and no host has room; free some, or add a host" +
-                              (zone.empty() ? "" : " in the zone " + zone));
+      " is low on disk space, and no host has room; free some, or add a host" +
+          (zone.empty() ? "" : " in the zone " + zone),
+      Obstacle::Kind::known);
 }
 
 // --- what is better elsewhere

@@ -41,6 +41,9 @@ class Planner {
   void say(NodeId host, const std::string& what) {
     plan_.overview.waiting.push_back("host " + list_.name_of(host) + what);
   }
+  void say(NodeId host, const std::string& what, Obstacle::Kind kind) {
+    plan_.overview.add({kind, "host " + list_.name_of(host) + what, host});
+  }
   void begin();
   void review_group(GroupId id, const Survey::Group& seen);
   void track(GroupId id, const Survey::Group& seen, const Hosts& voters);
@@ -95,6 +98,7 @@ class Planner {
   bool lacks_room_ = false;      // for a replica that must move
   std::vector<Group> groups_;
   std::map<std::string, std::set<GroupId>> waiting_;
+  std::map<std::pair<Obstacle::Kind, NodeId>, std::set<GroupId>> without_target_;
 };
 
 }  // namespace raftkit::placement

@@ -97,6 +97,7 @@ class Site {
   [[nodiscard]] std::uint64_t draw_number() { return engine_.draw_number(); }
   /// Returns whether that is news.
   bool begin_stop() { return !std::exchange(is_stopping_, true); }
+  [[nodiscard]] runtime::Engine& engine() const { return engine_; }
   [[nodiscard]] bool is_stopping() const { return is_stopping_; }
   /// Returns whether the other hosts have had their chance to tell this one of a recovery.
   [[nodiscard]] bool is_informed() const { return is_informed_; }

@@ -10,6 +10,7 @@
 #include <rocksdb/utilities/checkpoint.h>
 #include <system_error>
 
+#include "base/thread_posix.hpp"
 #include "rocks/level_sizes.hpp"
 
 namespace raftkit::rocks {
@@ -27,6 +28,7 @@ Result<void> open_rocksdb(const Settings& settings,
                           const std::string& directory,
                           std::vector<rocksdb::ColumnFamilyHandle*>& handles,
                           std::unique_ptr<rocksdb::DB>& database) try {
+  const base::SignalsBlocked blocked;  // RocksDB starts threads of its own.
 #if ROCKSDB_MAJOR >= 10
   const auto status =
       rocksdb::DB::Open(settings.database, directory, settings.families, &handles, &database);

@@ -5,7 +5,7 @@
 #include <map>
 
 #include "base/no_throw.hpp"
-#include "base/thread_name_posix.hpp"
+#include "base/thread_posix.hpp"
 #include "rocks/memtables.hpp"
 
 namespace raftkit {
@@ -115,7 +115,8 @@ std::size_t Pool::used_bytes() {
 }
 
 void Pool::add_thread() {
-  base::set_thread_name(threads_.emplace_back([this] { run(); }), "raftkit-rocksdb");
+  threads_.reserve(threads_.size() + 1);
+  threads_.push_back(base::start_thread("raftkit-rocksdb", [this] { run(); }));
 }
 
 void Pool::add(Memtables& member) {

@@ -2,7 +2,7 @@
 set(placement agent belonging founding coordinator disk_watch host_list local_calls placement plan plan_moves room router site spread state_streams survey sweeper
               watches way)
 list(TRANSFORM placement REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/placement/\\0.cpp")
-set(control cluster_view problem_kinds problems report stakes)
+set(control cluster_view problem_kinds problems remedies report stakes)
 list(TRANSFORM control REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/control/\\0.cpp")
 set(own   answers.cpp apply_pool.cpp apply_worker.cpp boot_clock_posix.cpp disk_worker.cpp engine.cpp engine_log.cpp
           engine_peers.cpp engine_ports.cpp group.cpp group_calls.cpp group_clock.cpp group_log.cpp group_ports.cpp group_requests.cpp

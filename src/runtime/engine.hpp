@@ -167,6 +167,10 @@ class Engine final : private hub::HostPorts,
   [[nodiscard]] LogSink& log_sink() const { return *log_sink_; }
   /// Returns why the log has last paused. On the strand.
   [[nodiscard]] base::Lacking log_lacks() const { return log_lacks_; }
+  /// Sets who learns of each backup of all data. The launcher calls it before any backup can begin.
+  void on_backup(std::function<void()> listener) { on_backup_ = std::move(listener); }
+  /// Any thread.
+  void note_backup() const { on_backup_(); }
   [[nodiscard]] MetricsSink& metrics() const { return *metrics_; }
   [[nodiscard]] ApplyPool& apply_pool() { return apply_pool_; }
   [[nodiscard]] QueryThreads& query_threads() { return query_threads_; }
@@ -286,6 +290,7 @@ class Engine final : private hub::HostPorts,
 
   std::set<driver::HealthReport::Kind> logged_once_;
   RaftStatus scratch_status_;
+  std::function<void()> on_backup_ = [] {};
   std::set<GroupId> asking_;
   std::set<std::pair<std::uint64_t, GroupId>> timers_;
   WatchBudget watch_budget_;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/thread_name_posix.hpp"
+#include "base/thread_posix.hpp"
 
 namespace raftkit::assembly {
 
@@ -25,11 +25,10 @@ bool LeaderWork::maybe_start(GroupId group) {
   Slot& slot = slots_.at(group);
   if (!slot.is_due || slot.thread.joinable()) return true;
   try {
-    slot.thread = std::thread([this, group] { run(group); });
+    slot.thread = base::start_thread("raft-leader", [this, group] { run(group); });
   } catch (const std::system_error&) {
     return false;
   }
-  base::set_thread_name(slot.thread, "raft-leader");
   return true;
 }
 

@@ -10,7 +10,7 @@
 
 #include "raftkit/program.hpp"
 
-#include "base/thread_name_posix.hpp"
+#include "base/thread_posix.hpp"
 #include "runtime/answers.hpp"
 #include "runtime/group.hpp"
 #include "runtime/group_manager.hpp"
@@ -23,12 +23,10 @@ namespace raftkit::assembly {
 class RunningService::Thread {
  public:
   explicit Thread(const char* name)
-      : thread_([this] {
+      : thread_(base::start_thread(name, [this] {
           const auto work = boost::asio::make_work_guard(io_);
           io_.run();
-        }) {
-    base::set_thread_name(thread_, name);
-  }
+        })) {}
   Thread(const Thread&) = delete;
   Thread(Thread&&) = delete;
   Thread& operator=(const Thread&) = delete;

@@ -13,13 +13,14 @@ Error not_placed() {
   return {Errc::not_supported, "this call needs a host with HostLaunchOptions::placement"};
 }
 
-/// Adds what the cluster waits for to an error without a message.
+/// Adds to an error without a message why this host knows nothing of its cluster.
 Error explain(placement::Placement& cluster, GroupId group, const Error& error) {
   if (!error.detail().empty()) return error;
   std::string text = "group " + std::to_string(group.value) + ": " +
                      (error == Errc::not_found ? "the cluster has no such group" : error.message());
-  if (const auto waiting = cluster.status().waiting; !waiting.empty())
-    text += "; " + waiting.front();
+  if (const placement::Overview seen = cluster.overview();
+      seen.leaders.empty() && !seen.waiting.empty())
+    text += "; " + seen.waiting.front();
   return {error.code(), text};
 }
 

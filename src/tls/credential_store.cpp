@@ -1,6 +1,5 @@
 #include "tls/credential_store.hpp"
 
-#include "tls/expiry_watch.hpp"
 #include "tls/pem.hpp"
 
 namespace raftkit::tls {
@@ -51,12 +50,6 @@ Result<void> CredentialStore::reload() {
   credentials_ = *std::move(credentials);
   stamps_ = std::move(stamps);
   warnings_ = ExpiryWarnings(credentials_->validities);
-  if (auto* watch = dynamic_cast<ExpiryWatch*>(options_.expiry_sink.get())) {
-    std::vector<ExpiryWatch::Certificate> watched;
-    for (const Validity& each : credentials_->validities)
-      watched.push_back({each.file, each.warns_from(), each.until});
-    watch->set(std::move(watched));
-  }
   for (const Validity& validity : credentials_->validities) {
     if (options_.expiry_sink) options_.expiry_sink->set_expiry(validity.role, validity.until);
     if (validity.role == CertificateRole::ca) continue;

@@ -14,7 +14,7 @@
 
 namespace raftkit::tls {
 
-/// Owner: the Tls object that holds it.
+/// Owner: the object that holds it.
 class CredentialStore {
  public:
   CredentialStore(TlsOptions options, std::shared_ptr<LogSink> log)
@@ -29,6 +29,8 @@ class CredentialStore {
 
   /// Returns null until open() has succeeded.
   [[nodiscard]] const Credentials* current() const { return credentials_.get(); }
+  /// Returns why the files cannot take the place of current().
+  [[nodiscard]] const std::optional<std::string>& failure() const { return failure_; }
 
  private:
   [[nodiscard]] std::vector<FileStamp> look() const;

@@ -23,6 +23,18 @@ bool pass_output(Session& from, Session& to) {
   return true;
 }
 
+Result<void> shake_hands(Session& client, Session& server) {
+  do {
+    for (Session* side : {&client, &server}) {
+      const Session::Step step = side->shake_hands();
+      if (!step || !step->failed) continue;
+      return Error(Errc::invalid_option,
+                   side->why_refused().empty() ? describe(step->failed) : side->why_refused());
+    }
+  } while (pass_output(client, server) || pass_output(server, client));
+  return {};
+}
+
 }  // namespace
 
 Result<void> try_handshake(SSL_CTX& port, SSL_CTX& calls) {
@@ -34,13 +46,14 @@ Result<void> try_handshake(SSL_CTX& port, SSL_CTX& calls) {
                    SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
                    [](int /*is_good*/, X509_STORE_CTX* /*store*/) { return 1; });
   }
-  do {
-    for (Session* side : {&client, &server}) {
-      const Session::Step step = side->shake_hands();
-      if (step && step->failed) return Error(Errc::invalid_option, describe(step->failed));
-    }
-  } while (pass_output(client, server) || pass_output(server, client));
-  return {};
+  return shake_hands(client, server);
+}
+
+Result<void> try_as_peer(const Credentials& own, const std::string& host) {
+  auto& contexts = const_cast<Credentials&>(own);  // Asio's accessor is not const
+  Session server(*contexts.port.native_handle(), own.rules);
+  Session client(*contexts.calls.native_handle(), own.rules, host);
+  return shake_hands(client, server);
 }
 
 }  // namespace raftkit::tls

@@ -48,6 +48,29 @@ def install(host: containers.Host) -> None:
     run(host, "systemd-analyze verify --man=no /etc/systemd/system/word-count* 2>&1 | (! grep word-count)")
 
 
+def restore(hosts: list[containers.Host]) -> None:
+    first = hosts[0]
+    day = run(first, "echo /var/backups/word-count/*")
+    run(first, f"{TOOL} add-group --group 99")
+    for host in hosts:
+        run(host, "systemctl stop word-count")
+    for host in hosts[1:]:
+        shutil.copytree(first.directory / "root/var/backups", host.directory / "root/var/backups", dirs_exist_ok=True)
+    for host in hosts:
+        run(host, f"set -e; day={day}\n" + pages.blocks("docs/deployment.md")["restore the timer's backup"])
+    expect(run(first, f"{TOOL} wait"), "All is well with 3 hosts and 16 groups")
+    for host in hosts:
+        run(host, "sed -i /INITIAL_BACKUP/d /etc/default/word-count && rm -r /var/lib/word-count/backup")
+
+
+def lend_libraries(program: pathlib.Path, system: str) -> None:
+    """Gives another system the shared libraries that it lacks for a program of this one."""
+    for library in re.findall(r"=> (/\S+)", subprocess.check_output(["ldd", program], text=True)):
+        place = pathlib.Path(system + os.path.realpath(os.path.dirname(library)), os.path.basename(library))
+        if not place.exists():
+            shutil.copy(library, place)
+
+
 def try_units(hosts: list[containers.Host]) -> None:
     first = hosts[0]
     start = commands_in("word-count.service")[-1]
@@ -66,13 +89,21 @@ def try_units(hosts: list[containers.Host]) -> None:
     expect(f"[{show(first, 'MainPID')}]", f"[{process}]")
 
     for host in hosts:
+        run(host, "install -m 600 renewed.pem /etc/word-count/peer.pem")
+        run(host, pages.blocks("docs/deployment.md")["check the certificate"])
         run(host, f"{TOOL} may-stop && systemctl stop word-count")
         expect(f"{show(host, 'Result')} {show(host, 'ExecMainCode')} {show(host, 'ExecMainStatus')}", "success 1 0")
         run(host, "systemctl start word-count")
+    expect(run(first, f"{TOOL} wait"), "All is well with 3 hosts")
+    restore(hosts)
 
     run(first, "sed -i 's/^WatchdogSec=.*/WatchdogSec=4s/; s/^RestartSec=.*/RestartSec=0/' /etc/systemd/system/word-count.service")
     run(first, "systemctl daemon-reload && systemctl restart word-count && sleep 6")
     expect(f"{show(first, 'NRestarts')} restarts", "0 restarts")
+    run(first, f"! {TOOL} recover --yes && journalctl --sync")
+    warnings = run(first, "journalctl --unit=word-count --priority=warning --output=cat")
+    if " W | " not in warnings or " I | " in warnings:
+        raise Failed("the lines in the journal lack their priority")
     run(first, f"kill -STOP {show(first, 'MainPID')}")
     wait_until("the watchdog restarts a host that hangs", lambda: (show(first, "NRestarts"), show(first, "ActiveState")) == ("1", "active"), 60)
 
@@ -84,10 +115,13 @@ def inside(options: argparse.Namespace) -> int:
     shutil.copytree(pages.ROOT / SAMPLES, checkout / SAMPLES)
     names = ",".join(f"DNS:{name}" for name in containers.ADDRESSES)
     subprocess.run(["bash", "-ec", f"names={names}\n" + pages.blocks("docs/deployment.md")["create the certificate"]], cwd=checkout, check=True)
+    subprocess.run(["openssl", "req", "-x509", "-key", "peer.key", "-days", "4000", "-subj", "/CN=word-count", "-addext", f"subjectAltName={names}",
+                    "-out", "renewed.pem"], cwd=checkout, check=True)
     (checkout / "build/release/bin").mkdir(parents=True)
     for program in PROGRAMS:
         shutil.copy(pathlib.Path(options.programs, program), checkout / "build/release/bin")
-    hosts = [containers.Host(name, options.directory, checkout, cgroup) for name in containers.ADDRESSES]
+        lend_libraries(pathlib.Path(options.programs, program), options.system)
+    hosts = [containers.Host(name, options.directory, checkout, cgroup, options.system) for name in containers.ADDRESSES]
     try:
         try_units(hosts)
     except (Failed, RuntimeError, subprocess.SubprocessError) as reason:
@@ -102,6 +136,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--programs", required=True, type=os.path.abspath, help=f"the directory with {', '.join(PROGRAMS)}")
     parser.add_argument("--directory", required=True, type=os.path.abspath, help="for the hosts' files; removed first, and after a success")
+    parser.add_argument("--system", default="/", type=os.path.abspath, help="the root of the Debian whose systemd runs the hosts")
     parser.add_argument("--cgroup", help=argparse.SUPPRESS)  # The test passes it to itself.
     options = parser.parse_args()
     if options.cgroup:

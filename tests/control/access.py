@@ -36,6 +36,29 @@ def another_user_is_refused_even_with_access_to_the_directory(machines: Machines
     assert done.returncode == 1 and "refuses user 65534" in done.stderr and not done.stdout, done
 
 
+def root_believes_only_the_process_that_holds_the_lock(machines: Machines) -> None:
+    if os.geteuid() != 0:
+        return print("only root can try another user")
+    home = machines.home / "m7"
+    home.mkdir()
+    os.chown(home, 4321, 4321)
+    line = [shutil.copy(machines.program, machines.home), f"--data-dir={home}", f"--listen-peer-urls={machines.url('m7')}"]
+    with subprocess.Popen(line, user=4321, group=4321, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as member:
+        try:
+            assert machines.ctl("m7", "wait").returncode == 0
+            os.chown(home / "member/lock", 65534, 65534)  # as root sees it behind an ID-mapped mount
+            assert machines.ctl("m7", "backup", f"{machines.home}/of-m7").returncode == 0
+            assert (machines.home / "of-m7").stat().st_uid == 4321
+        finally:
+            member.kill()
+    with socket.socket(socket.AF_UNIX) as stand_in, open(home / "member/lock", "rb") as lock:
+        stand_in.bind(f"\0raftkit/{os.fstat(lock.fileno()).st_dev}/{os.fstat(lock.fileno()).st_ino}")
+        os.seteuid(65534)
+        stand_in.listen()
+        os.seteuid(0)
+        assert "is not seen to hold" in machines.ctl("m7").stderr
+
+
 def stuck_and_bad_clients_hold_up_nothing(machines: Machines) -> None:
     stuck = [connect(socket_name(machines), b"\x10") for _ in range(100)]
     stuck += [socket.create_connection(("127.0.0.1", machines.port + 11)) for _ in range(100)]
@@ -105,7 +128,8 @@ def main() -> None:
         for name in "m1", "m2":
             machines.serve(name, f"--initial-cluster=m1={machines.url('m1')},m2={machines.url('m2')}", f"--listen-status-urls={machines.page(name)}")
         until(lambda: fetch(machines.page("m1") + "/readyz")[0] == 200, "m1 is ready")
-        for case in (another_user_is_refused_even_with_access_to_the_directory, stuck_and_bad_clients_hold_up_nothing,
+        for case in (another_user_is_refused_even_with_access_to_the_directory, root_believes_only_the_process_that_holds_the_lock,
+                     stuck_and_bad_clients_hold_up_nothing,
                      a_copy_of_the_directory_leads_to_no_member, a_removal_asks_first_and_is_logged, a_backup_replaces_no_file_unasked,
                      the_status_works_beside_a_frozen_member_and_too_many_commands, a_member_without_its_socket_serves_the_page_over_tls):
             print(case.__name__, flush=True)

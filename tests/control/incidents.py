@@ -90,6 +90,15 @@ def follow(machines: Machines, problem: Problem) -> None:
     succeed(machines, problem["run_on"], *shlex.split(problem["command"]), "--yes")
 
 
+def follow_runbook(machines: Machines, name: str, problem: Problem) -> None:
+    """The remedy has no command, but names a section of the manual that has one."""
+    assert not problem["command"] and "raftkit-ctl re" not in problem["remedy"], problem
+    page, anchor = re.search(r"(docs/\S+)#([a-z-]+)", problem["remedy"]).groups()
+    section = re.search(rf"^### {anchor.replace('-', ' ')}$(.*?)^##", (ROOT / page).read_text(), re.MULTILINE | re.DOTALL | re.IGNORECASE)[1]
+    words = re.search(r"# raftkit-ctl (recover.*)", section)[1].split()
+    until(lambda: machines.ctl(name, *words).returncode == 0, f"{name} accepts the runbook's command")
+
+
 def a_mistyped_removal_is_refused(machines: Machines) -> None:
     found(machines, ["m1", "m2", "m3"])
     succeed(machines, "m1", "may-stop", "m3")
@@ -125,8 +134,7 @@ def a_member_without_a_quorum_keeps_the_backup(machines: Machines) -> None:
     refuse(machines, "m1", f"backup {backup} --yes", "--stale")
     assert backup.stat().st_ino == saved
     assert json.loads(succeed(machines, "m1", "backup", f"{backup}.old", "--stale", "--json"))["stale"]
-    until(lambda: status(machines, "m1")["details"][0]["command"], "the status advises a command")
-    follow(machines, status(machines, "m1")["details"][0])
+    follow_runbook(machines, "m1", notice(machines, "m1", "no_quorum"))
     machines.process("m1").wait(PATIENCE)
     serve(machines, "m1")
     heal(machines, "m1")
@@ -150,10 +158,67 @@ def expired_certificates_are_no_lost_quorum(machines: Machines) -> None:
     for name in "m2", "m3":
         serve(machines, name, *tls)
     until(lambda: "handshake" in " ".join(status(machines, "m1")["problems"]), "the status names the handshake")
-    until(lambda: "recover" not in " ".join(status(machines, "m1")["problems"]), "the status advises no recovery")
     refuse(machines, "m1", "recover --yes", "handshake fails")
     authority.issue("peer")
     heal(machines, "m1")
+
+
+def a_slip_with_the_certificates_shows_before_it_harms(machines: Machines) -> None:
+    authority, machines.scheme = CertificateAuthority(machines.home / "ca"), "https"
+    names = ["m1", "m2", "m3"]
+    tls = {name: [f"--peer-{option}-file={path}" for option, path in
+                  zip(("cert", "key", "trusted-ca"), (*authority.issue(name), authority.path("ca.pem")))] for name in names}
+    for name in names:
+        serve(machines, name, "--initial-cluster=" + ",".join(f"{each}={machines.url(each)}" for each in names), *tls[name])
+    succeed(machines, "m1", "wait")
+    for foreign in CertificateAuthority(machines.home / "new").issue("m3"), authority.issue("other", "DNS:elsewhere"):
+        shutil.copy(foreign[0], authority.path("m3.pem"))
+        refuse(machines, "m3", "may-stop", "could not start again")
+        assert notice(machines, "m1", "certificates_kept")["host"] == "m3"
+        succeed(machines, "m1", "may-stop")
+        shutil.copy(foreign[1], authority.path("m3.key"))
+        assert notice(machines, "m1", "certificate_refused")["host"] == "m3"
+        refuse(machines, "m1", "may-stop", "next connection would fail")
+        authority.issue("m3")
+        until(lambda: machines.ctl("m3", "may-stop").returncode == 0, "m3 may stop")
+
+
+def a_crash_loop_is_a_warning(machines: Machines) -> None:
+    found(machines, ["m1"])
+    for _ in range(3):
+        kill(machines, "m1")
+        serve(machines, "m1")
+        succeed(machines, "m1", "wait")
+    notice(machines, "m1", "unclean_starts")
+    succeed(machines, "m1", "backup", f"{machines.home}/saved")
+    assert re.search(r"^raftkit_last_backup_age_seconds \d\d?$", until_metrics(machines, "m1", "last_backup"), re.MULTILINE)
+
+
+def until_metrics(machines: Machines, name: str, word: str) -> str:
+    until(lambda: word in fetch(machines.page(name) + "/metrics")[1], f"the metrics of {name} have {word}")
+    return fetch(machines.page(name) + "/metrics")[1]
+
+
+def an_old_backup_is_a_warning_until_the_next_one(machines: Machines) -> None:
+    found(machines, ["h1", "h2", "h3"], "--max-backup-age=3s")
+    succeed(machines, "h2", "backup", f"{machines.home}/saved")
+    until(lambda: [each["code"] for each in status(machines, "h1")["details"]] == ["backup_old"], "h1 finds the backup old")
+    succeed(machines, "h1", "wait")
+    assert re.search(r"^raftkit_last_backup_age_seconds [1-9]", until_metrics(machines, "h1", "last_backup"), re.MULTILINE)
+    until(lambda: succeed(machines, "h3", "backup", f"{machines.home}/saved", "--yes") and status(machines, "h1")["ok"], "a new backup ends the warning")
+
+
+def a_dead_host_is_replaced_as_advised(machines: Machines) -> None:
+    found(machines, ["h1", "h2", "h3"])
+    assert machines.ask(1, "3") == "3"
+    kill(machines, "h2")
+    problem = notice(machines, "h1", "host_unreachable")
+    assert not problem["command"], problem
+    serve(machines, "h4", re.search(r"--initial-join=\S*\d", problem["remedy"])[0])
+    until(lambda: notice(machines, "h1", "host_unreachable")["command"], "the status advises a command")
+    follow(machines, notice(machines, "h1", "host_unreachable"))
+    heal(machines, "h4")
+    assert machines.ask(4, "1") == "4"
 
 
 def one_copy_is_too_few(machines: Machines) -> None:
@@ -161,7 +226,7 @@ def one_copy_is_too_few(machines: Machines) -> None:
     kill(machines, "h2", "h3")
     notice(machines, "h1", "no_quorum")
     until(lambda: not any(group["leader"] for group in status(machines, "h1")["groups"]), "no group has a leader")
-    follow(machines, notice(machines, "h1", "no_quorum"))
+    follow_runbook(machines, "h1", notice(machines, "h1", "no_quorum"))
     for name in "h4", "h5":
         serve(machines, name, re.search(r"--initial-join=\S*\d", notice(machines, "h1", "too_few_replicas")["remedy"])[0])
         until(lambda name=name: any(host["name"] == name for host in status(machines, "h1")["hosts"]), f"{name} has joined")
@@ -195,9 +260,8 @@ def a_lost_group_is_restored_as_advised(machines: Machines) -> None:
     succeed(machines, voters[0], "backup", f"{machines.home}/saved", "--group=0")
     kill(machines, *voters)
     until(lambda: not any(group["leader"] for group in status(machines, survivor)["groups"]), "no group has a leader")
-    succeed(machines, survivor, "recover", "--yes")
-    advised = re.search(r"`raftkit-ctl (restore .*)`", notice(machines, survivor, "no_replica")["remedy"])[1]
-    succeed(machines, survivor, *advised.replace("BACKUP-FILE", f"{machines.home}/saved").split(), "--yes")
+    follow_runbook(machines, survivor, notice(machines, survivor, "no_replica"))
+    succeed(machines, survivor, "restore", f"{machines.home}/saved", "7", survivor, "--group=0", "--yes")
     assert machines.ask(int(survivor[-1]), "1") == "4"
 
 
@@ -221,6 +285,7 @@ def a_rolling_restart_waits_for_a_replica_that_lags(machines: Machines) -> None:
     refuse(machines, "h2", "may-stop", "group 0 would have no working quorum")
     assert machines.ctl("h1", "wait", "--timeout=1s").returncode == 4
     (machines.home / "h3.slow").unlink()
+    follow(machines, notice(machines, "h1", "paused"))
     heal(machines, "h1")
     succeed(machines, "h2", "may-stop")
 
@@ -256,7 +321,10 @@ def a_damaged_backup_fails_the_check(machines: Machines) -> None:
     found(machines, ["h1", "h2", "h3"])
     inspect = [pathlib.Path(machines.tool).with_name("raftkit-inspect"), machines.home / "backup"]
     succeed(machines, "h1", "backup", str(inspect[1]))
-    subprocess.run(inspect, check=True, stdout=subprocess.DEVNULL)
+    manifest = inspect[1] / "MANIFEST"
+    manifest.write_text("\ufeff" + manifest.read_text().replace("\n", " \r\n\n").replace(" ", "\t ").strip())
+    said = subprocess.check_output(inspect, text=True)
+    assert re.search(rf"taken at {time.gmtime().tm_year}-\S+Z from the cluster {status(machines, 'h1')['cluster_id']}", said), said
     files = sorted(inspect[1].glob("group-*"))
     files[0].unlink()
     os.truncate(files[1], 10)
@@ -285,9 +353,9 @@ def the_held_level_outlives_a_restart_of_all_hosts(machines: Machines) -> None:
 
 
 CASES = {"members": [a_mistyped_removal_is_refused, a_confirmation_counts_for_its_facts, a_member_without_a_quorum_keeps_the_backup,
-                     expired_certificates_are_no_lost_quorum],
+                     expired_certificates_are_no_lost_quorum, a_slip_with_the_certificates_shows_before_it_harms, a_crash_loop_is_a_warning],
          "hosts": [one_copy_is_too_few, the_hosts_of_a_lost_group_are_named, a_lost_group_is_restored_as_advised,
-                   a_wiped_host_returns_under_its_name,
+                   a_wiped_host_returns_under_its_name, a_dead_host_is_replaced_as_advised, an_old_backup_is_a_warning_until_the_next_one,
                    a_rolling_restart_waits_for_a_replica_that_lags, a_replica_that_differs_is_repaired, a_disk_fills_up,
                    a_damaged_backup_fails_the_check, the_held_level_outlives_a_restart_of_all_hosts]}
 

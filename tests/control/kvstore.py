@@ -3,7 +3,9 @@
 
 usage: kvstore.py TOOL KVSTORE PORT
 """
+import json
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -12,7 +14,28 @@ import time
 from machines import PATIENCE, Machines, until
 
 
+def the_remedy_for_a_dead_member_works_with_etcdctl(machines: Machines) -> None:
+    def problems() -> list[dict]:
+        return json.loads(machines.ctl("m4", "--json").stdout)["details"]
+
+    names = ["m4", "m5", "m6"]
+    for name in names:
+        machines.serve(name, f"--listen-client-urls={machines.page(name)}", f"--advertise-client-urls={machines.page(name)}",
+                       "--initial-cluster=" + ",".join(f"{each}={machines.url(each)}" for each in names))
+    etcdctl = ["etcdctl", f"--endpoints={machines.page('m4')}", "--command-timeout=60s"]
+    assert machines.ctl("m4", "wait").returncode == 0
+    subprocess.run([*etcdctl, "put", "key", "kept"], check=True)
+    machines.kill(6)
+    until(lambda: [each for each in problems() if re.search("remove m6 .*use etcdctl", each["remedy"]) and not each["command"]], "m6 is missed")
+    lost = next(each["id"] for each in json.loads(machines.ctl("m4", "members", "--json").stdout) if each["name"] == "m6")
+    until(lambda: subprocess.run([*etcdctl, "member", "remove", lost], check=False).returncode == 0, "m6 is removed")
+    until(lambda: not problems(), "all is well")
+    assert b"kept" in subprocess.check_output([*etcdctl, "get", "key"])
+
+
 def main() -> None:
+    with Machines() as machines:
+        the_remedy_for_a_dead_member_works_with_etcdctl(machines)
     with Machines() as machines, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         def serve(name: str, *options: str) -> None:
             machines.serve(name, f"--listen-client-urls={machines.page(name)}", f"--advertise-client-urls={machines.page(name)}", *options)

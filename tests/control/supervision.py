@@ -92,12 +92,25 @@ def the_probes_answer_while_a_start_waits(machines: Machines) -> None:
             starting.kill()
 
 
+def process_1_ends_on_sigterm_while_its_start_waits(machines: Machines) -> None:
+    if subprocess.run(["unshare", "--pid", "--fork", "true"], check=False).returncode != 0:
+        return print("SKIPPED: a process namespace needs root")
+    with socket.create_server(("127.0.0.1", machines.port)):  # It never answers.
+        line = ["unshare", "--pid", "--fork", "--kill-child", machines.program, f"--data-dir={machines.home}/h9",
+                f"--listen-peer-urls={machines.url('h9')}", f"--listen-status-urls={machines.page('h9')}", f"--initial-join=http://127.0.0.1:{machines.port}"]
+        with subprocess.Popen(line, stderr=subprocess.DEVNULL) as starting:
+            until(lambda: fetch(machines.page("h9") + "/livez")[0] == 200, "h9 is alive")
+            with open(f"/proc/{starting.pid}/task/{starting.pid}/children", encoding="ascii") as children:
+                os.kill(int(children.read()), signal.SIGTERM)
+            assert starting.wait() == 128 + signal.SIGTERM
+
+
 def main() -> None:
     with Machines() as machines:
         machines.streams = lambda log: Machines.streams(machines, log) | {"start_new_session": True}  # A service has no terminal.
         for case in (systemd_learns_of_readiness_only_with_the_cluster, the_dashboard_has_only_metrics_that_exist,
                      a_wiped_host_is_ready_when_its_groups_are_whole, a_host_that_is_no_founder_joins, all_hosts_return_with_new_addresses,
-                     the_probes_answer_while_a_start_waits):
+                     the_probes_answer_while_a_start_waits, process_1_ends_on_sigterm_while_its_start_waits):
             print(case.__name__, flush=True)
             case(machines)
 

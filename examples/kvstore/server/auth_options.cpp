@@ -69,7 +69,8 @@ void add_auth_options(config::OptionTable& table, ServerOptions& options) {
             config::bind_plain(options.auth_token));
   table.add({.name = "auth-token-ttl",
              .group = "Auth",
-             .help = "Number of seconds after its last use at which a simple token expires."},
+             .help = "Time after its last use at which a simple token expires.",
+             .unit = "s"},
             config::bind(options.auth_token_ttl));
   table.add({.name = "bcrypt-cost",
              .group = "Auth",

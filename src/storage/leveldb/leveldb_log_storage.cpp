@@ -9,6 +9,7 @@
 #include "raftkit/storage.hpp"
 
 #include "base/full_disk.hpp"
+#include "base/thread_posix.hpp"
 #include "storage/failure_latch.hpp"
 #include "storage/leveldb/leveldb_env.hpp"
 #include "storage/leveldb/leveldb_log.hpp"
@@ -58,6 +59,7 @@ class LevelDbLogStorage final : public LogStorage {
     db_.reset();
     env_ = std::make_unique<LevelDbEnv>(disk_, background_);
     leveldb::DB* opened = nullptr;
+    const base::SignalsBlocked blocked;  // LevelDB may start its thread.
     const auto status = leveldb::DB::Open(tuned(options_, *env_), options_.directory, &opened);
     db_.reset(opened);
     if (!status.ok()) return open_error(options_.directory, status, env_->failure());

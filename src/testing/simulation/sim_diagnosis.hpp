@@ -18,9 +18,10 @@ class SimDiagnosis {
   void check_faults_are_seen();
   /// Returns a problem that some host would list, or nothing.
   [[nodiscard]] std::string any_problem() const;
+  /// Returns what raftkit-ctl would see on that host.
+  [[nodiscard]] control::ClusterView view_from(SimHost& asked) const;
 
  private:
-  [[nodiscard]] control::ClusterView view_from(SimHost& asked) const;
   /// Returns why the group lacks a working replica, or nothing.
   [[nodiscard]] std::string fault_of(const SimGroup& group, const control::ClusterView& view) const;
 

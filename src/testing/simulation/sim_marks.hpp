@@ -227,6 +227,7 @@ inline constexpr auto kMarks = std::to_array<std::string_view>({
     "returns: a founder's name resolves late",
     "returns: a host of another service",
     "returns: a quorum of founders is empty",
+    "returns: a recovery is refused across a cut",
     "returns: a replica is set aside",
     "returns: a twin is founded",
     "returns: after a recovery",

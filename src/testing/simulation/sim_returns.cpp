@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "control/stakes.hpp"
 #include "core/quorum.hpp"
 #include "driver/peers/era.hpp"
 #include "testing/simulation/sim_disks.hpp"
@@ -71,6 +72,7 @@ void SimReturns::run() {
                                    &SimReturns::join_as_other_service,
                                    &SimReturns::return_to_image,
                                    &SimReturns::return_after_recovery,
+                                   &SimReturns::cut_one_direction,
                                    &SimReturns::restore_twice,
                                    &SimReturns::return_from_earlier_cluster};
   for (int each = 0; each < 2 && !world_.is_cut_short(); ++each) {
@@ -239,21 +241,44 @@ void SimReturns::return_after_recovery() {
   pass(2 * kRound);
 }
 
-/// Does what `raftkit-ctl recover` and `restore` do, if the group has no quorum. The tool refuses a
-/// member that was removed.
+/// The other hosts go on, so a recovery on the victim would give up acknowledged commands.
+void SimReturns::cut_one_direction() {
+  SimHost* const victim = choose_victim();
+  if (victim == nullptr) return;
+  const bool is_deaf = chance(world_.random, 50);
+  world_.trace.note("cut one direction", victim->id(), is_deaf ? 1U : 0U);
+  for (const SimHost* other : hosts_) {
+    if (other == victim) continue;
+    is_deaf ? world_.network.cut(other->id(), victim->id(), 0)
+            : world_.network.cut(victim->id(), other->id(), 0);
+  }
+  world_.run_for(milliseconds(world_.random.below(8'000)));
+  const control::ClusterView view = SimDiagnosis(world_).view_from(*victim);
+  for (const auto& [group, seen] : view.groups) {
+    const auto is_in_touch = [&](const control::MemberReport& each) {
+      const hub::Links& links = victim->engine().hub().links();
+      return links.connection(each.host) != nullptr || links.is_heard(each.host);
+    };
+    if (view.has_quorum(seen) || std::ranges::none_of(seen.newest.members, is_in_touch)) continue;
+    world_.marks.hit("returns: a recovery is refused across a cut");
+    require(!check_survivor(view, group, victim->id()),
+            "host " + to_string(victim->id()) + " may recover a group whose voters it hears");
+  }
+  world_.network.heal_all();
+}
+
+/// Runs `raftkit-ctl recover` on each survivor, or `restore` if none has a replica.
 void SimReturns::recover(const std::vector<SimHost*>& survivors, GroupId group) {
   const SimReplica* best = nullptr;
-  for (const SimHost* host : survivors) {
+  bool has_replica = false;
+  for (SimHost* host : survivors) {
     const SimReplica* own = host->find(group);
-    if (own != nullptr && own->driver().membership()->contains(own->id()) &&
-        (best == nullptr || own->driver().last_entry() > best->driver().last_entry()))
-      best = own;
+    if (own == nullptr || !own->driver().membership()->contains(own->id())) continue;
+    has_replica = true;
+    const control::ClusterView view = SimDiagnosis(world_).view_from(*host);
+    if (best == nullptr && check_survivor(view, group, host->id())) best = own;
   }
-  const auto survives = [&](NodeId voter) {
-    const NodeId host = best->driver().membership()->find(voter)->host_id();
-    return std::ranges::count(survivors, host, &SimHost::id) > 0;
-  };
-  if (best != nullptr && core::is_quorum(*best->driver().membership(), survives)) return;
+  if (has_replica && best == nullptr) return;
   if (group != kHostListGroup) known_.at(group) = std::make_shared<Known>();
   SimHost& host = best != nullptr ? best->host() : *survivors.front();
   ReplicaOptions options{.force_new_group = true};

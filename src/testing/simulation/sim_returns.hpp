@@ -43,6 +43,7 @@ class SimReturns {
   void join_as_other_service();
   void return_to_image();
   void return_after_recovery();
+  void cut_one_direction();
   void return_from_earlier_cluster();
   void restore_twice();
   void remove_group();

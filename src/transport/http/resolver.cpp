@@ -8,6 +8,8 @@
 #include <system_error>
 #include <thread>
 
+#include "base/thread_posix.hpp"
+
 namespace raftkit::transport {
 
 namespace {
@@ -116,7 +118,7 @@ Result<void> Resolver::look_up(const std::string& host) {
     });
   };
   try {
-    std::thread(std::move(work)).detach();
+    base::start_thread("raft-resolver", std::move(work)).detach();
   } catch (const std::system_error& error) {
     return Error(Errc::overloaded,
                  "cannot start a thread to resolve host " + host + ": " + error.what());

@@ -4,6 +4,8 @@
 
 #include <boost/asio/executor_work_guard.hpp>
 
+#include "base/thread_posix.hpp"
+
 namespace raftkit::transport {
 
 WorkerThreads::~WorkerThreads() {
@@ -29,7 +31,8 @@ Result<void> WorkerThreads::start(Work work) {
     });
   };
   try {
-    workers_.emplace(id, Worker{std::thread(std::move(body)), std::move(work.cancel)});
+    workers_.emplace(
+        id, Worker{base::start_thread("raft-snapshot", std::move(body)), std::move(work.cancel)});
   } catch (const std::system_error& error) {
     return Error(Errc::overloaded, std::string("cannot start a thread: ") + error.what());
   }

@@ -208,8 +208,8 @@ Result<Welcome> Inbound::admit(const Hello& hello, const Stream& stream) {
 
 void Inbound::refused(const Hello& hello, const Error& why) {
   if (why == Errc::stopped) return;
-  // A host must know whether another cluster is still calling.
-  const bool is_due = context_->group_handler != nullptr && Clock::now() >= forget_refusals_at_;
+  // A member must know whether a process that it refuses is still calling.
+  const bool is_due = Clock::now() >= forget_refusals_at_;
   if (is_due) forget_refusals_at_ = Clock::now() + std::chrono::seconds(30);
   if (is_due || refused_.size() >= kMaxRemembered) refused_.clear();
   auto& last = refused_[hello.from];

@@ -24,8 +24,9 @@ def must(*command):
 class Host:
     """A container with systemd as process 1."""
 
-    def __init__(self, name, directory, checkout, cgroup):
+    def __init__(self, name, directory, checkout, cgroup, system="/"):
         self.name = name
+        self.usr = pathlib.Path(system, "usr")
         self.directory = pathlib.Path(directory, name)
         self.checkout = checkout
         self.cgroup = pathlib.Path(cgroup, name)
@@ -40,13 +41,13 @@ class Host:
         root = self.directory / "root"
         for folder in ("bin", "sbin", "lib", "lib64"):
             (root / folder).symlink_to(f"usr/{folder}")
-        shutil.copy("/usr/lib/os-release", root / "etc")
+        shutil.copy(self.usr / "lib/os-release", root / "etc")
         (root / "etc/machine-id").write_text(f"{int(ADDRESSES[self.name].replace('.', '')):032x}\n")
         (root / "etc/hosts").write_text(f"127.0.0.1 localhost\n{ADDRESSES[self.name]} {self.name}\n")
         self.cgroup.mkdir()
 
     def _mounts(self):
-        return ["--bind-ro=/usr", f"--bind={self.directory}/local:/usr/local"]
+        return [f"--bind-ro={self.usr}:/usr", f"--bind={self.directory}/local:/usr/local"]
 
     def _connect(self):
         inside = ["ip", "-n", self.name]

@@ -26,16 +26,17 @@ class Operated : public VirtualCluster {
 
   /// Lets a host that has started answer the surveys of the others.
   void serve(VirtualHost& host) {
-    const control::Target& target = targets_[host.id()] = {
-        .engine = &host.manager().engine(),
-        .self = host.self(),
-        .data_directory = {},
-        .options = {},
-        .events = std::make_shared<control::RecentEvents>(host.log),
-        .vitals = std::make_shared<control::Vitals>(config::MemberOptions(), 0),
-        .host = &host.manager(),
-        .cluster = &host.placement(),
-        .readiness = std::make_shared<control::Readiness>(false)};
+    const control::Target& target =
+        targets_[host.id()] = {.engine = &host.manager().engine(),
+                               .self = host.self(),
+                               .data_directory = {},
+                               .options = {},
+                               .events = std::make_shared<control::RecentEvents>(host.log),
+                               .vitals = std::make_shared<control::Vitals>(
+                                   config::MemberOptions(), control::Vitals::Sources()),
+                               .host = &host.manager(),
+                               .cluster = &host.placement(),
+                               .readiness = std::make_shared<control::Readiness>(false)};
     target.engine->host_requests().serve(runtime::Topic::report,
                                          [target](NodeId, const Bytes&, auto reply) {
                                            reply(base::encode_record(target.make_report()));
@@ -72,6 +73,10 @@ class Operated : public VirtualCluster {
     CHECK((reply.kind == Kind::failed || reply.kind == Kind::unwell));
     return reply.text;
   }
+  [[nodiscard]] bool is_ready(std::size_t number) {
+    const control::HostReport own = targets_.at((*this)[number].id()).make_report();
+    return !own.start && still_serves(own);
+  }
 
  private:
   std::map<NodeId, control::Target> targets_;
@@ -92,6 +97,22 @@ TEST_CASE("The status names a dead host, and no further host may stop") {
   CHECK_THAT(cluster.must_run(0, {"wait"}), Contains("All is well"));
 }
 
+TEST_CASE("A host is ready when it has caught up, and while it reaches a leader") {
+  Operated cluster;
+  CHECK(cluster.is_ready(2));
+  cluster[2].kill();
+  cluster.serve(cluster[2].start());
+  CHECK_FALSE(cluster.is_ready(2));
+
+  cluster.pass(seconds(10));
+
+  CHECK(cluster.is_ready(2));
+  cluster[0].kill();
+  cluster[1].kill();
+  cluster.pass(seconds(10));
+  CHECK_FALSE(cluster.is_ready(2));
+}
+
 TEST_CASE("The tables list the groups and the members, and a wrong group is refused") {
   Operated cluster;
 
@@ -107,6 +128,8 @@ TEST_CASE("An operator pauses the placement, and adds and removes a group") {
 
   cluster.must_run(0, {"pause"});
   CHECK(cluster[0].status().is_paused);
+  CHECK_THAT(cluster.must_run(0, {"wait"}),
+             Contains("warning paused") && Contains("`raftkit-ctl resume`"));
   cluster.must_run(1, {"resume"});
   CHECK_FALSE(cluster[1].status().is_paused);
   cluster.must_run(0, {"add-group"}, GroupId{7});
@@ -130,6 +153,40 @@ TEST_CASE("The retirement of a host ends when it is empty") {
   CHECK_THAT(cluster.refusal(0, {"retire", "nobody"}), Contains("nobody"));
 }
 
+TEST_CASE("The status advises a retirement only if another host can take the replicas") {
+  Operated cluster;
+  cluster[2].kill();
+  cluster.pass(seconds(10));
+  CHECK_THAT(cluster.refusal(0, {"status"}),
+             Contains("No other host can replace it") && !Contains("retire"));
+
+  cluster.serve(cluster[3].start());
+  cluster.pass(seconds(10));
+
+  CHECK_THAT(cluster.refusal(0, {"status"}),
+             Contains("replaces a host after") && Contains("`raftkit-ctl retire host2`"));
+  cluster.must_run(0, {"pause"});
+  CHECK_THAT(cluster.refusal(0, {"status"}),
+             Contains("or resume the placement") && !Contains("retire"));
+  cluster.must_run(0, {"resume"});
+  cluster.must_run(0, {"retire", "host2"});
+  CHECK_THAT(cluster.must_run(0, {"wait"}), Contains("All is well"));
+}
+
+TEST_CASE("A retirement that cannot end is a warning, for which no script waits") {
+  Operated cluster;
+  cluster[0].placement().change({.retired = {{cluster[2].id(), true}}},
+                                {[](const Result<void>&) {}, cluster[0].placement().executor()});
+  cluster.pass(seconds(10));
+
+  CHECK_THAT(cluster.must_run(0, {"wait"}),
+             Contains("has 1 problem") && Contains("warning no_spare_host") &&
+                 Contains("`raftkit-ctl unretire host2`"));
+
+  cluster.must_run(0, {"unretire", "host2"});
+  CHECK_THAT(cluster.must_run(0, {"wait"}), Contains("All is well"));
+}
+
 TEST_CASE("A recovery is refused beside a quorum, and lets the last host serve") {
   Operated cluster;
   cluster.refusal(0, {"recover"});
@@ -137,7 +194,8 @@ TEST_CASE("A recovery is refused beside a quorum, and lets the last host serve")
   cluster[1].kill();
   cluster[2].kill();
   cluster.pass(seconds(10));
-  CHECK_THAT(cluster.refusal(0, {"status"}), Contains("recover"));
+  CHECK_THAT(cluster.refusal(0, {"status"}),
+             Contains("#recover-groups-that") && !Contains("raftkit-ctl recover"));
 
   cluster.must_run(0, {"recover"});
 

@@ -1,4 +1,5 @@
 // The problems that follow from the hosts' reports, and what remains after a dangerous command.
+#include "control/readiness.hpp"
 #include "control/show.hpp"
 #include "control/stakes.hpp"
 #include "support/results.hpp"
@@ -97,7 +98,7 @@ TEST_CASE("A member that falls silent during the survey is not left out") {
   CHECK(members.view().has(Code::host_unreachable));
 }
 
-TEST_CASE("A recovery is advised and accepted only if no handshake is refused") {
+TEST_CASE("A recovery is never advised, and accepted only if no handshake is refused") {
   const bool is_refused = GENERATE(false, true);
   Members members(3);
   members.kill(kTwo, is_refused);
@@ -107,9 +108,127 @@ TEST_CASE("A recovery is advised and accepted only if no handshake is refused") 
   const ClusterView view = members.view();
 
   CHECK(view.problems.at(0).code == Code::no_quorum);
-  CHECK(view.problems.at(0).remedy.command == (is_refused ? "" : "recover"));
+  CHECK(view.problems.at(0).remedy.command.empty());
+  CHECK_THAT(view.problems.at(0).remedy.advice,
+             Catch::StartsWith("This host reaches no other one") &&
+                 Contains("#recover-from-a-lost-quorum"));
   CHECK(check_survivor(view, {}, kOne).has_value() == !is_refused);
   CHECK_THAT(status_text(view), !Contains("remove"));
+}
+
+TEST_CASE("A voter that is heard in one direction is not dead, and forbids a recovery") {
+  Members members(3);
+  members.kill(kTwo);
+  members.kill(kThree);
+  members.lose_leader();
+  members.reports.at(kOne)->details.links[kThree].shows_life = true;
+
+  const ClusterView view = members.view();
+
+  CHECK_THAT(message_of(check_survivor(view, {}, kOne)), Contains("m3 runs, but"));
+  CHECK_THAT(message_of(check_restore(view, {})), Contains("m3 runs, but"));
+  CHECK_THAT(status_text(view),
+             Contains("m1 cannot reach m3") && Contains("m2 is unreachable") &&
+                 !Contains("m3 is unreachable"));
+}
+
+TEST_CASE("A caller that no known group lists forbids a restore too") {
+  Members members(1);
+  members.reports.at(kOne)->details.links[kTwo] = {.error = "no route", .shows_life = true};
+
+  CHECK_THAT(message_of(check_restore(members.view(), {})), Contains("2 runs, but"));
+  CHECK(members.view().problems.empty());
+}
+
+TEST_CASE("A witness makes a quorum only with a member whose log is as new as its own") {
+  const bool is_stale = GENERATE(false, true);
+  Members members(3);
+  members.kill(kTwo);
+  members.lose_leader();
+  for (const NodeId id : {kOne, kThree})
+    members.replica(id).members.back().is_witness = true;
+  members.replica(kThree).is_sound = false;
+  if (is_stale) members.replica(kOne).last.index = Index{8};
+
+  const ClusterView view = members.view();
+
+  CHECK(view.problems.at(0).code == (is_stale ? Code::no_quorum : Code::no_leader));
+  CHECK(check_survivor(view, {}, kOne).has_value() == is_stale);
+  CHECK_THAT(status_text(view), !Contains("reaches no other one"));
+}
+
+TEST_CASE("A remedy has the program's own words in place of a command that it refuses") {
+  Members members(3);
+  members.kill(kTwo);
+  ClusterView view = members.view();
+  view.control.permit = [](std::string_view) { return Error(Errc::not_supported, "use ours"); };
+
+  const control::Remedy remedy = diagnose(view).at(0).remedy;
+
+  CHECK(remedy.command.empty());
+  CHECK_THAT(remedy.advice,
+             Contains("remove m2") && Contains("use ours") && !Contains("raftkit-ctl"));
+}
+
+TEST_CASE("The newest backup of any member counts, and only while all of them report") {
+  constexpr std::uint64_t limit = 26 * 3'600;
+  Members members(3);
+  CHECK(backup_gauge(members.view()).empty());
+  members.reports.at(kOne)->details.backup_seconds = limit + 500;
+  members.reports.at(kTwo)->details.backup_seconds = limit;
+  CHECK(members.view().problems.empty());
+
+  members.reports.at(kTwo)->details.backup_seconds = limit + 7;
+
+  ClusterView view = members.view();
+  CHECK(view.problems.at(0).code == Code::backup_old);
+  CHECK(view.problems.at(0).seconds == 7);
+  CHECK_THAT(backup_gauge(view), Contains("\nraftkit_last_backup_age_seconds 93607\n"));
+  view.control.max_backup_age = {};
+  CHECK(diagnose(view).empty());
+  members.kill(kTwo);
+  CHECK_FALSE(members.view().has(Code::backup_old));
+}
+
+TEST_CASE("A member is ready only while it reaches its leader") {
+  Members members(3);
+  control::HostReport& own = *members.reports.at(kTwo);
+  members.cut(kTwo, kThree);
+  CHECK(still_serves(own));
+  members.cut(kTwo, kOne);
+  CHECK_FALSE(still_serves(own));
+
+  own.replicas.clear();
+  CHECK_FALSE(still_serves(own));
+  own.details.links[kThree] = {};
+  CHECK(still_serves(own));
+  own.details.findings.push_back({Code::host_refused, ""});
+  CHECK_FALSE(still_serves(own));
+}
+
+TEST_CASE("An obstacle of the placement is a problem, unless its host has one already") {
+  using Kind = placement::Obstacle::Kind;
+  const auto [kind, code] =
+      GENERATE(table<Kind, Code>({{Kind::host_does_not_report, Code::host_silent},
+                                  {Kind::host_avoided, Code::move_failed},
+                                  {Kind::other_groups, Code::groups_not_placed},
+                                  {Kind::files_set_aside, Code::files_set_aside},
+                                  {Kind::no_host, Code::no_spare_host},
+                                  {Kind::no_room, Code::no_spare_host}}));
+  ClusterView view = Members(3).view();
+  view.placement.emplace();
+  view.overview.add({Kind::known, "the disk is low", kThree});
+  view.overview.add({kind, "", kTwo});
+
+  const std::vector<control::Problem> problems = diagnose(view);
+
+  REQUIRE(problems.size() == 1);
+  CHECK((problems[0].code == code && problems[0].host == kTwo));
+  CHECK((problems[0].remedy.advice.find("free some disk space") != std::string::npos) ==
+        (kind == Kind::no_room));
+  view.hosts.at(kTwo).state = control::HostView::State::unknown;
+  view.problems = diagnose(view);
+  CHECK_FALSE(view.has(code));
 }
 
 TEST_CASE("A removed member with a newer log does not keep the survivor from its recovery") {

@@ -284,3 +284,24 @@ TEST_CASE("Lines of several threads do not mix", "[logging]") {
 
   CHECK(count_equal_lines(with_zeros(path.content())) == expected);
 }
+
+TEST_CASE("Only lines that go to the journal begin with their priority") {
+  const bool is_journal = GENERATE(false, true);
+
+  const std::string lines = output_of(STDERR_FILENO, [&] {
+    struct stat own = {};
+    fstat(STDERR_FILENO, &own);
+    const std::string stream = std::to_string(own.st_dev) + ":" + std::to_string(own.st_ino);
+    setenv("JOURNAL_STREAM", (is_journal ? stream : stream + "0").c_str(), 1);
+    const auto log = make_log_sink(raftkit::LoggingOptions()).value();
+    unsetenv("JOURNAL_STREAM");
+    for (const LogLevel level : {LogLevel::info, LogLevel::warn, LogLevel::error})
+      log->log(level, "event", "text");
+  });
+
+  std::string beginnings;
+  std::istringstream stream(lines);
+  for (std::string line; std::getline(stream, line);)
+    beginnings += line.substr(0, line.find("20"));
+  CHECK(beginnings == (is_journal ? "<6><4><3>" : ""));
+}
