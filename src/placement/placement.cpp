@@ -87,6 +87,13 @@ void Placement::start() {
   founding_.start();
 }
 
+/// An empty host first needs the list, which gives it the origin. Replicas without an origin would
+/// make a founder that has lost its directory look like the founder of a second cluster.
+bool Placement::takes_invitation(GroupId group) const {
+  return group == kHostListGroup || site_.origin() != 0 || site_.directory().has_replicas ||
+         site_.list().version != EntryId();
+}
+
 /// A recovery of the list on a host without its replica founds it again from what the host knows.
 /// After a restart that is only the options, and the groups may lie on hosts that have yet to call.
 void Placement::complete(GroupId group, ReplicaOptions& start) {

@@ -73,6 +73,7 @@ class Placement final : public runtime::HostLayer {
   [[nodiscard]] std::uint64_t era_of(GroupId group) const override {
     return site_.list().history_of(group).era;
   }
+  [[nodiscard]] bool takes_invitation(GroupId group) const override;
   void complete(GroupId group, ReplicaOptions& start) override;
   [[nodiscard]] std::uint64_t era_of_restored(GroupId group,
                                               std::uint64_t founding_digest) const override;

@@ -36,6 +36,8 @@ class HostLayer : public base::Interface {
   virtual void close() = 0;
   /// Returns the highest era that the group is known to have had. A recovery must exceed it.
   [[nodiscard]] virtual std::uint64_t era_of(GroupId group) const = 0;
+  /// Returns whether a leader's invitation may create a replica of the group.
+  [[nodiscard]] virtual bool takes_invitation(GroupId group) const = 0;
   /// Fills in what only the layer knows about an order to start a replica.
   virtual void complete(GroupId group, ReplicaOptions& start) = 0;
   /// Returns the era in which a founder with a seed or a generation begins.

@@ -173,6 +173,8 @@ void GroupManager::order(GroupId group, ReplicaOwner::Order order) {
 }
 
 void GroupManager::on_placement(NodeId host, const hub::Notice& notice) {
+  if (notice.kind == hub::NoticeKind::invite && layer_ && !layer_->takes_invitation(notice.group))
+    return;
   if (owner_) in_strand([this, host, notice] { owner_->on_placement(host, notice); });
 }
 

@@ -241,4 +241,23 @@ TEST_CASE("A removed replica is erased although its group was recovered before t
   cluster.await([&] { return leaving.stored_groups().empty(); });
 }
 
+TEST_CASE("An empty host takes no replica before it knows whose it would be") {
+  VirtualCluster cluster(3);
+  const bool knows_cluster = GENERATE(false, true);
+  if (knows_cluster) cluster.found();
+  VirtualHost& host = knows_cluster ? cluster[0] : cluster[0].start();
+  cluster.pass(seconds(1));
+
+  static_cast<hub::HostPorts&>(host.manager().engine())
+      .on_placement(cluster[1].id(),
+                    {.kind = hub::NoticeKind::invite,
+                     .group = GroupId{7},
+                     .from = NodeId{70},
+                     .to = NodeId{71},
+                     .is_newcomer = true});
+  cluster.pass(milliseconds(100));
+
+  CHECK((host.replica(GroupId{7}) != nullptr) == knows_cluster);
+}
+
 }  // namespace raftkit::test::returns
