@@ -468,7 +468,12 @@ void SimPlacement::check_leaders() const {
       led[&leader->host()].push_back(&group);
   }
   for (const SimHost* idle : active()) {
-    const auto could_take = [idle](const SimGroup* group) { return has_voter(*group, *idle); };
+    // A leader remembers a slow disk or a failed transfer for minutes.
+    const auto could_take = [idle](const SimGroup* group) {
+      const driver::Driver& own = group->leader()->driver();
+      const Member* member = hub::member_on(*own.membership(), idle->id());
+      return member != nullptr && own.handover().is_good_successor(member->id);
+    };
     const std::size_t its = led[idle].size();
     for (const auto& [host, groups] : led)
       world_.expect(groups.size() < its + 2 || std::ranges::none_of(groups, could_take),
