@@ -158,7 +158,9 @@ struct SessionAnswer {
 ///   monotonic clock, plus 1 ms. It never goes back, and it knows no time of day.
 /// - It goes on through sleep, restarts and moves while a replica runs that has the last command
 ///   and can reach the next leader. Each change of the leader loses the time that a message takes.
-/// - It stands still while no such replica runs, and after 30 days without a command.
+/// - It stands still while no such replica runs, and after 30 days without a command. When all
+///   replicas stop, it returns to the last command. While a timer is pending, that loses at most
+///   half of the idle time, or 2 seconds.
 ///
 /// The time also passes while no command can be committed. So an outage that is longer than a
 /// session's timeout ends the session before its client can use it again.

@@ -168,7 +168,8 @@ class StateMachine {
   /// Returns the state's next deadline and the command for it, or nothing. The leader calls this
   /// after each apply(), and proposes the command once when the cluster time reaches the deadline.
   /// Other commands may overtake it, so it must check Command::cluster_time to see what is due. If
-  /// the deadline is still the same afterwards, the command is repeated a heartbeat interval later.
+  /// a deadline is due afterwards, its command follows at once. After 1,000 equal commands for one
+  /// deadline, each further one waits for a heartbeat interval.
   /// The state machine needs sessions with a clock.
   [[nodiscard]] virtual std::optional<TimedCommand> next_timed_command() const {
     return std::nullopt;

@@ -9,7 +9,7 @@ namespace raftkit::control {
 
 /// The replies of the last operations are sent before the thread ends.
 Control::~Control() {
-  if (at_end_) at_end_();
+  if (has_failed_ && !has_failed_()) vitals_->logbook().note_clean_stop();
   if (port_) port_->stop();
   if (operations_ != nullptr) operations_->close();
   if (!thread_.joinable()) return;
@@ -46,6 +46,7 @@ void Control::start_thread() {
 }
 
 void Control::start(Target target) {
+  vitals_ = target.vitals;
   if (!target.options.is_enabled && !port_ && supervisor_ == nullptr) return;
   target.readiness =
       std::make_shared<Readiness>(target.host != nullptr && target.host->stored_groups().empty());
@@ -58,9 +59,7 @@ void Control::start(Target target) {
                        {{"error", done.error().message()}});
   };
   target.vitals->logbook().note_start(Vitals::now());
-  at_end_ = [vitals = target.vitals, has_failed = target.has_failed] {
-    if (!has_failed()) vitals->logbook().note_clean_stop();
-  };
+  has_failed_ = target.has_failed;
   target.engine->on_backup(
       [vitals = target.vitals] { vitals->logbook().note_backup(Vitals::now()); });
   target.vitals->measure();

@@ -36,6 +36,8 @@ class Control {
                                     std::shared_ptr<MetricsSink>& metrics);
   /// Begins to tell systemd about the start.
   void notify_systemd(const std::shared_ptr<LogSink>& log);
+  /// Lets the status ask for the jobs of leaders, after start().
+  void watch(Vitals::Jobs jobs) { vitals_->watch(std::move(jobs)); }
   /// Tells systemd that the process stops, which cannot be taken back.
   void announce_end_of_process();
   /// Logs a warning if it fails.
@@ -54,7 +56,8 @@ class Control {
   std::shared_ptr<Operations> operations_;
   std::optional<StatusPort> port_;
   std::optional<Listener> socket_;
-  std::function<void()> at_end_;
+  std::shared_ptr<Vitals> vitals_;
+  std::function<bool()> has_failed_;  // set if the logbook has this start
   std::thread thread_;
 };
 

@@ -53,9 +53,11 @@ constexpr auto kKinds = std::to_array<Kind>({
     {"move_failed", warning, "a move to this host has failed, so the placement avoids it for a while", "Remove the cause that the host's log names."},
     {"groups_not_placed", warning, "the host is retired, but has groups that the cluster does not place", "Run `raftkit-ctl add-group` for each of them, or move them yourself."},
     {"files_set_aside", warning, "old replicas in member/set-aside take disk space that the groups need", "Move those files off the disk."},
+    {"timer_overdue", warning, "", "Check that the timed command clears its deadline, and that the group's level allows the command's version."},
+    {"job_overdue", warning, "", "Let while_leading return when its token asks for that. To end the call, kill the host and start it again."},
 });
 // clang-format on
-static_assert(kKinds.size() == static_cast<std::size_t>(Code::files_set_aside) + 1);
+static_assert(kKinds.size() == static_cast<std::size_t>(Code::job_overdue) + 1);
 
 }  // namespace
 

@@ -64,6 +64,8 @@ enum class Code : std::uint8_t {
   move_failed,
   groups_not_placed,
   files_set_aside,
+  timer_overdue,
+  job_overdue,
 };
 
 struct Kind {

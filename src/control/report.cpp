@@ -110,6 +110,22 @@ void add_host(HostReport& report, runtime::GroupManager& host) {
   }
 }
 
+void add_timers(HostReport& report, runtime::Engine& engine) {
+  std::vector<GroupId> late;
+  std::uint64_t longest = 0;
+  for (const auto& group : engine.groups()) {
+    const std::uint64_t seconds = group->timer().overdue() / 1'000;
+    if (seconds < kOverdueSeconds) continue;
+    late.push_back(group->id());
+    longest = std::max(longest, seconds);
+  }
+  if (late.empty()) return;
+  report.details.findings.push_back(
+      {Code::timer_overdue,
+       "a deadline of " + describe(late) + " has passed, but is still pending",
+       longest});
+}
+
 LinkReport link_report(runtime::Engine& engine, NodeId other) {
   if (engine.host_requests().can_reach(other)) return {};
   const hub::Links::Outage outage = engine.hub().links().outage_of(other);
@@ -139,6 +155,7 @@ HostReport report_of(runtime::Engine& engine,
   for (const auto& group : engine.groups()) {
     if (group->status().latest().membership != nullptr) add_replica(report, *group, cluster);
   }
+  add_timers(report, engine);
   for (const NodeId other : engine.hub().links().hosts()) {
     if (cluster != nullptr || report.hosts.contains(other) ||
         (host != nullptr && engine.hub().links().shows_life(other)))

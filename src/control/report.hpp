@@ -64,6 +64,9 @@ struct ReplicaReport {
   }
 };
 
+/// A deadline or a request to stop is a problem after this time.
+inline constexpr std::uint64_t kOverdueSeconds = 30;
+
 /// A problem of a whole host.
 struct Finding {
   Code code = Code::none;

@@ -5,6 +5,7 @@
 
 #include "raftkit/version.hpp"
 
+#include "control/cluster_view.hpp"
 #include "placement/disk_watch.hpp"
 
 namespace raftkit::control {
@@ -52,6 +53,11 @@ Vitals::Time Vitals::now() {
   return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
 }
 
+void Vitals::watch(Jobs jobs) {
+  const std::lock_guard lock(mutex_);
+  jobs_ = std::move(jobs);
+}
+
 void Vitals::measure() {
   const std::lock_guard one_at_a_time(measuring_);
   std::vector<placement::DiskUse> disks;
@@ -83,6 +89,7 @@ void Vitals::add_to(HostDetails& details,
   }
   const std::lock_guard lock(mutex_);
   add_certificates(details.findings, now);
+  if (jobs_) add_jobs(details.findings);
   std::vector<placement::DiskUse> disks = disks_;
   if (groups_disk) disks.push_back(*groups_disk);
   add_disks(details, std::move(disks), now);
@@ -110,6 +117,20 @@ void Vitals::add_certificates(std::vector<Finding>& findings, Time now) const {
     findings.push_back({Code::certificates_kept,
                         "it keeps its former certificates, and could not start again: " +
                             certificates_.unreadable});
+}
+
+void Vitals::add_jobs(std::vector<Finding>& findings) const {
+  std::vector<GroupId> late;
+  std::uint64_t longest = 0;
+  for (const auto& [group, time] : jobs_()) {
+    if (seconds_of(time) >= kOverdueSeconds) late.push_back(group);
+    longest = std::max(longest, seconds_of(time));
+  }
+  if (late.empty()) return;
+  findings.push_back({Code::job_overdue,
+                      "while_leading of " + describe(late) +
+                          " has not returned, although its leadership has ended",
+                      longest});
 }
 
 /// Several directories are mostly on one disk, so only the worst is named.

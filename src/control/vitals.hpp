@@ -29,6 +29,10 @@ class Vitals {
 
   [[nodiscard]] static Time now();
   [[nodiscard]] Logbook& logbook() { return logbook_; }
+  /// Gives the time for which each group's `while_leading` has ignored its token.
+  using Jobs = std::function<std::map<GroupId, std::chrono::seconds>()>;
+  /// `jobs` must not block.
+  void watch(Jobs jobs);
   /// Looks at the disks and the TLS files, which may block.
   void measure();
   /// `groups_disk` is what a placed host has measured. It does not block.
@@ -36,6 +40,7 @@ class Vitals {
 
  private:
   void add_certificates(std::vector<Finding>& findings, Time now) const;
+  void add_jobs(std::vector<Finding>& findings) const;
   void add_disks(HostDetails& details, std::vector<placement::DiskUse> disks, Time now);
 
   storage::Disk* const disk_;
@@ -52,6 +57,7 @@ class Vitals {
   std::vector<placement::DiskUse> disks_;
   tls::Forecast::Outlook certificates_;
   std::optional<Time> low_since_;
+  Jobs jobs_;
 };
 
 }  // namespace raftkit::control

@@ -40,7 +40,14 @@ void GroupTimer::set(Answer answer) {
                                            : group_.driver().fail(answer.error());
   }
   next_ = *std::move(answer);
-  if (!next_ || group_.clock() != nullptr) return;
+  if (!next_) return;
+  if (group_.clock() != nullptr) {
+    constexpr std::uint64_t first_store = 2'000;
+    const std::uint64_t time = group_.clock()->read().time;
+    if (!is_storing_time_) idle_since_ = time;
+    store_at_ = time + std::max(first_store, time - std::min(time, idle_since_));
+    return;
+  }
   next_.reset();
   if (std::exchange(has_warned_, true)) return;
   group_.log().log(LogLevel::error,
@@ -49,8 +56,13 @@ void GroupTimer::set(Answer answer) {
                    "timed commands are never applied");
 }
 
-/// The state cannot skip more than 30 days at once, so a later deadline takes requests in between,
-/// which close a session that does not exist.
+std::uint64_t GroupTimer::overdue() const {
+  return next_ ? std::max(group_.clock()->read().time, next_->at) - next_->at : 0;
+}
+
+/// The time since the last command exists only in memory, so the leader stores it whenever it has
+/// doubled. The state also cannot skip more than 30 days at once. The request that stores the time
+/// closes a session that does not exist.
 void GroupTimer::maybe_propose(const Next& next) {
   constexpr std::uint64_t millisecond = 1'000'000;
   constexpr std::uint64_t minute = 60'000;
@@ -58,7 +70,7 @@ void GroupTimer::maybe_propose(const Next& next) {
   if (!own.leads() || own.term() != next.term || !own.takes_requests()) return next_.reset();
   if (unsettled_.term == next.term && own.applied_index() < unsettled_.index) return;
   Engine& engine = group_.engine();
-  const std::uint64_t due = std::min(next.at, group_.clock()->horizon() - 60 * minute);
+  const std::uint64_t due = std::min({next.at, store_at_, group_.clock()->horizon() - 60 * minute});
   const std::uint64_t wait = std::min(due - std::min(due, group_.clock()->read().time), minute);
   const std::uint64_t now = engine.now();
   if (const std::uint64_t at = std::max(now + wait * millisecond, paused_until_); at > now) {
@@ -68,25 +80,29 @@ void GroupTimer::maybe_propose(const Next& next) {
   }
   is_proposing_ = true;
   Next sent = next;
-  if (group_.clock()->read().time < next.at) {
+  is_storing_time_ = group_.clock()->read().time < next.at;
+  if (is_storing_time_) {
     sent.request = encode_session_request(CloseSession{SessionId{~std::uint64_t{0}}}, 0).value();
     sent.version = 0;
   }
   group_.ask([this, next = std::move(sent)](driver::Driver& driver) {
-    driver.propose(next.request,
-                   [this, at = next.at](error_code failed, const driver::Proposed&) {
-                     on_outcome(at, failed);
-                   },
-                   {next.term, next.version});
+    driver.propose(
+        next.request,
+        [this, next](error_code failed, const driver::Proposed&) { on_outcome(next, failed); },
+        {next.term, next.version});
   });
 }
 
-/// A state machine that never clears its deadline must not fill the log at full speed.
-void GroupTimer::on_outcome(std::uint64_t at, error_code failed) {
-  is_proposing_ = false;
+/// A state machine that never clears its deadline must not fill the log at full speed. One that
+/// does its work in pieces looks the same for a while.
+void GroupTimer::on_outcome(const Next& sent, error_code failed) {
+  constexpr std::uint64_t most_repetitions = 1'000;
+  is_proposing_ = is_storing_time_ = false;
   const driver::Driver& own = group_.replica().driver();
   if (failed) unsettled_ = own.last_entry();
-  if (!failed && (!next_ || next_->at != at)) return;
+  const bool is_same = next_ && next_->at == sent.at && next_->request == sent.request;
+  repetitions_ = is_same ? repetitions_ + 1 : 0;
+  if (!failed && repetitions_ < most_repetitions) return;
   const std::chrono::nanoseconds pause = group_.engine().options().heartbeat_interval *
                                          (failed ? own.options().raft.election_timeout_ticks : 1);
   paused_until_ = group_.engine().now() + static_cast<std::uint64_t>(pause.count());

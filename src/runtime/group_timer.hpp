@@ -37,16 +37,22 @@ class GroupTimer {
     if (next_ && !is_proposing_) maybe_propose(*next_);
   }
   [[nodiscard]] const std::optional<Next>& next() const { return next_; }
+  /// Returns the milliseconds since the next deadline, or 0 if it has not come.
+  [[nodiscard]] std::uint64_t overdue() const;
 
  private:
   [[nodiscard]] Answer ask_once(Term term) const;
   void maybe_propose(const Next& next);
-  void on_outcome(std::uint64_t at, error_code failed);
+  void on_outcome(const Next& sent, error_code failed);
 
   Group& group_;
   std::atomic<bool> is_wanted_ = false;
   std::optional<Next> next_;
   bool is_proposing_ = false;
+  bool is_storing_time_ = false;   // That proposal is no timed command.
+  std::uint64_t repetitions_ = 0;  // of one command for one deadline
+  std::uint64_t idle_since_ = 0;   // as the cluster time, and so is the next one
+  std::uint64_t store_at_ = 0;
   bool has_warned_ = false;
   EntryId unsettled_;               // A command that has failed may still be in the log up to here.
   std::uint64_t paused_until_ = 0;  // as Engine::now(), and so is the next one

@@ -16,6 +16,8 @@ void LeaderWork::on_status(const NodeStatus& status) {
   if (is_stopping_ || std::exchange(slot.leads_in, term) == term) return;
   std::stop_source ended = std::exchange(slot.stop, std::stop_source());
   slot.is_due = leads;
+  if (slot.thread.joinable() && !slot.asked_to_stop_at)
+    slot.asked_to_stop_at = std::chrono::steady_clock::now();
   lock.unlock();
   ended.request_stop();
 }
@@ -38,14 +40,27 @@ void LeaderWork::run(GroupId group) {
   while (std::exchange(slot.is_due, false)) {
     const Term term = slot.leads_in.value_or(Term());
     const std::stop_token stop = slot.stop.get_token();
+    slot.asked_to_stop_at.reset();
     lock.unlock();
     work_(group, term, stop);
     lock.lock();
   }
+  slot.asked_to_stop_at.reset();
   std::thread previous = std::exchange(last_ended_, std::move(slot.thread));
   has_ended_.notify_all();
   lock.unlock();
   if (previous.joinable()) previous.join();
+}
+
+std::map<GroupId, std::chrono::seconds> LeaderWork::overdue() {
+  const auto now = std::chrono::steady_clock::now();
+  std::map<GroupId, std::chrono::seconds> late;
+  const std::lock_guard lock(mutex_);
+  for (const auto& [group, slot] : slots_) {
+    if (slot.asked_to_stop_at)
+      late[group] = std::chrono::floor<std::chrono::seconds>(now - *slot.asked_to_stop_at);
+  }
+  return late;
 }
 
 void LeaderWork::request_stop() {

@@ -1,6 +1,7 @@
 // The threads that run ServiceOptions::while_leading.
 #pragma once
 
+#include <chrono>
 #include <condition_variable>
 #include <functional>
 #include <map>
@@ -24,6 +25,8 @@ class LeaderWork {
   void on_status(const NodeStatus& status);
   /// Starts the group's work if that is due. Returns false if the system has no thread left.
   [[nodiscard]] bool maybe_start(GroupId group);
+  /// Returns for how long each group's work has gone on since it was asked to stop.
+  [[nodiscard]] std::map<GroupId, std::chrono::seconds> overdue();
   /// Asks all work to stop, and starts no more.
   void request_stop();
   /// It must follow request_stop(), and precede the destructor.
@@ -35,6 +38,7 @@ class LeaderWork {
     std::stop_source stop{std::nostopstate};  // of the work for that term
     bool is_due = false;
     std::thread thread;
+    std::optional<std::chrono::steady_clock::time_point> asked_to_stop_at;  // of the running work
   };
 
   void run(GroupId group);

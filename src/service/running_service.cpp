@@ -11,6 +11,7 @@
 #include "raftkit/program.hpp"
 
 #include "base/thread_posix.hpp"
+#include "control/control.hpp"
 #include "runtime/answers.hpp"
 #include "runtime/group.hpp"
 #include "runtime/group_manager.hpp"
@@ -76,6 +77,7 @@ Result<void> RunningService::start(LaunchOptions options) {
         if (status.failure) report_failure(*status.failure);
       });
   if (options_.while_leading) {
+    control::Control::of(*member_).watch([this] { return leader_work_.overdue(); });
     leadership_ = member_->node().subscribe(
         leaders_->executor(), [this](const NodeStatus& status) { follow_leadership(status); });
   }
@@ -100,6 +102,7 @@ Result<void> RunningService::start(HostLaunchOptions options) {
         [this](GroupId, const NodeStatus& status) { options_.on_status(status); });
   }
   if (options_.while_leading) {
+    control::Control::of(*host_).watch([this] { return leader_work_.overdue(); });
     leadership_ = host_->host().subscribe(
         leaders_->executor(),
         [this](GroupId, const NodeStatus& status) { follow_leadership(status); });

@@ -136,4 +136,16 @@ TEST_CASE_METHOD(Watched, "TLS files are judged by the next connection and the n
   }
 }
 
+TEST_CASE_METHOD(Watched, "A job that has ignored its token for 30 seconds is a problem") {
+  std::map<GroupId, std::chrono::seconds> jobs{{GroupId{3}, 29s}};
+  start().watch([&] { return jobs; });
+  CHECK(codes().empty());
+
+  jobs[GroupId{2}] = 30s;
+
+  CHECK(codes() == Codes{Code::job_overdue});
+  CHECK_THAT(details.findings.at(0).text, Catch::Contains("of group 2 has"));
+  CHECK(details.findings.at(0).seconds == 30U);
+}
+
 }  // namespace raftkit::test::vitals
