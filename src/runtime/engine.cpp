@@ -37,7 +37,7 @@ Engine::Engine(boost::asio::any_io_executor executor, EngineOptions options, Eng
       disk_(*log_, *metrics_, disk_reports(), {options_.worker_spin, shared_log_, parts.system}),
       apply_pool_(options_.apply_threads, options_.worker_spin, parts.system),
       background_("raftkit-fetch", parts.system),
-      query_threads_(parts.system) {}
+      query_threads_(parts.system, is_hosted()) {}
 
 // --- life
 

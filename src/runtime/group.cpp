@@ -256,7 +256,7 @@ void Group::drain_workers() {
     gate_->close();
     in_strand(drain_commands);
   };
-  if (gate_ == nullptr || !engine_->query_threads().run(drain_queries)) drain_commands();
+  if (gate_ == nullptr || !engine_->query_threads().run(id_, drain_queries)) drain_commands();
 }
 
 void Group::finish_stop() {
