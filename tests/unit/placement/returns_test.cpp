@@ -248,13 +248,14 @@ TEST_CASE("An empty host takes no replica before it knows whose it would be") {
   VirtualHost& host = knows_cluster ? cluster[0] : cluster[0].start();
   cluster.pass(seconds(1));
 
-  static_cast<hub::HostPorts&>(host.manager().engine())
-      .on_placement(cluster[1].id(),
-                    {.kind = hub::NoticeKind::invite,
-                     .group = GroupId{7},
-                     .from = NodeId{70},
-                     .to = NodeId{71},
-                     .is_newcomer = true});
+  const hub::Notice invitation{.kind = hub::NoticeKind::invite,
+                               .group = GroupId{7},
+                               .from = NodeId{70},
+                               .to = NodeId{71},
+                               .is_newcomer = true};
+  hub::Hub& own = host.manager().engine().hub();
+  must(own.links().note_caller({.node = NodeId{9}}));
+  own.on_notices(NodeId{9}, StoreId{9}, encode(hub::Notices{1, 0, {invitation}}));
   cluster.pass(milliseconds(100));
 
   CHECK((host.replica(GroupId{7}) != nullptr) == knows_cluster);
