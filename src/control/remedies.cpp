@@ -29,10 +29,10 @@ Remedy Remedies::for_lost_quorum(const GroupView& group) const {
   advice += group.replicas.empty()
                 ? "Start a host that has a replica; `raftkit-ctl groups` names those hosts."
                 : "Start the missing voters, or fix the connections to them.";
-  const std::string runbook =
-      view_.has_hosts ? "recover-groups-that-have-lost-their-quorum" : "recover-from-a-lost-quorum";
+  const std::string title =
+      view_.has_hosts ? "Recover groups that have lost their quorum" : "Recover from a lost quorum";
   return {advice + " Only if they are gone for good, follow " +
-          (permission_for("recover") ? "docs/control.md#" + runbook
+          (permission_for("recover") ? "the runbook \"" + title + "\" in the manual of raftkit-ctl"
                                      : "the program's runbook for a lost quorum") +
           ", which can lose writes."};
 }

@@ -93,8 +93,8 @@ def follow(machines: Machines, problem: Problem) -> None:
 def follow_runbook(machines: Machines, name: str, problem: Problem) -> None:
     """The remedy has no command, but names a section of the manual that has one."""
     assert not problem["command"] and "raftkit-ctl re" not in problem["remedy"], problem
-    page, anchor = re.search(r"(docs/\S+)#([a-z-]+)", problem["remedy"]).groups()
-    section = re.search(rf"^### {anchor.replace('-', ' ')}$(.*?)^##", (ROOT / page).read_text(), re.MULTILINE | re.DOTALL | re.IGNORECASE)[1]
+    title = re.search(r'the runbook "(.*?)"', problem["remedy"])[1]
+    section = re.search(rf"^### {title}$(.*?)^##", (ROOT / "docs/control.md").read_text(), re.MULTILINE | re.DOTALL)[1]
     words = re.search(r"# raftkit-ctl (recover.*)", section)[1].split()
     until(lambda: machines.ctl(name, *words).returncode == 0, f"{name} accepts the runbook's command")
 

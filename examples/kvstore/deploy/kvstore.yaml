@@ -270,7 +270,7 @@
 # all members.
 #auth-token: "simple"
 
-# Number of seconds after its last use at which a simple token expires.
+# Time after its last use at which a simple token expires. Unit: s.
 #auth-token-ttl: 300
 
 # bcrypt cost for new passwords, from 4 to 31. Each step doubles the CPU time of a login, and of an

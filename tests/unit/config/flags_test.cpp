@@ -117,8 +117,8 @@ TEST_CASE("Malformed flags are quoted", "[config]") {
   CHECK(server.complaint({"--name"}) == "flag needs an argument: -name");
   CHECK(server.complaint({"--pre-vote=yes"}) ==
         "invalid boolean value \"yes\" for -pre-vote: must be true or false");
-  CHECK(server.complaint({"--election-timeout=100ms"}) ==
-        "invalid value \"100ms\" for flag -election-timeout: must be a non-negative integer "
+  CHECK(server.complaint({"--election-timeout=100us"}) ==
+        "invalid value \"100us\" for flag -election-timeout: must be a non-negative integer "
         "(the unit is ms)");
   CHECK(server.complaint({"--listen-peer-urls", "http://a:1/"}) ==
         "invalid value \"http://a:1/\" for flag -listen-peer-urls: "

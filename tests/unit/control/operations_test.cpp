@@ -195,7 +195,7 @@ TEST_CASE("A recovery is refused beside a quorum, and lets the last host serve")
   cluster[2].kill();
   cluster.pass(seconds(10));
   CHECK_THAT(cluster.refusal(0, {"status"}),
-             Contains("#recover-groups-that") && !Contains("raftkit-ctl recover"));
+             Contains("Recover groups that") && !Contains("raftkit-ctl recover"));
 
   cluster.must_run(0, {"recover"});
 

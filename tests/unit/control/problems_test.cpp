@@ -111,7 +111,7 @@ TEST_CASE("A recovery is never advised, and accepted only if no handshake is ref
   CHECK(view.problems.at(0).remedy.command.empty());
   CHECK_THAT(view.problems.at(0).remedy.advice,
              Catch::StartsWith("This host reaches no other one") &&
-                 Contains("#recover-from-a-lost-quorum"));
+                 Contains("Recover from a lost quorum"));
   CHECK(check_survivor(view, {}, kOne).has_value() == !is_refused);
   CHECK_THAT(status_text(view), !Contains("remove"));
 }

@@ -293,7 +293,7 @@ TEST_CASE("Only lines that go to the journal begin with their priority") {
     fstat(STDERR_FILENO, &own);
     const std::string stream = std::to_string(own.st_dev) + ":" + std::to_string(own.st_ino);
     setenv("JOURNAL_STREAM", (is_journal ? stream : stream + "0").c_str(), 1);
-    const auto log = make_log_sink(raftkit::LoggingOptions()).value();
+    const auto log = make_log_sink(raftkit::logging::LoggingOptions()).value();
     unsetenv("JOURNAL_STREAM");
     for (const LogLevel level : {LogLevel::info, LogLevel::warn, LogLevel::error})
       log->log(level, "event", "text");

@@ -254,7 +254,7 @@ TEST_CASE("An empty host takes no replica before it knows whose it would be") {
                                .to = NodeId{71},
                                .is_newcomer = true};
   hub::Hub& own = host.manager().engine().hub();
-  must(own.links().note_caller({.node = NodeId{9}}));
+  must(own.links().note_caller({NodeId{9}, StoreId{9}}));
   own.on_notices(NodeId{9}, StoreId{9}, encode(hub::Notices{1, 0, {invitation}}));
   cluster.pass(milliseconds(100));
 

@@ -35,8 +35,8 @@ TEST_CASE("A member keeps its files together when the program changes its workin
 
 #ifdef __linux__
 TEST_CASE("No thread of the library takes SIGTERM, but each takes the signal of a crash") {
-  const std::set<fs::path> earlier(fs::directory_iterator("/proc/self/task"), {});
   Services services(1);
+  const std::set<fs::path> earlier(fs::directory_iterator("/proc/self/task"), {});
   LaunchOptions options = services.member(0);
   options.member.listen_status_urls = config::parse_url_list(services.places.url(3)).value();
   ask(services.start(0, options), "a");
