@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 
+#include "raftkit/config_parse.hpp"
 #include "raftkit/config_table.hpp"
 
 namespace raftkit::config {

@@ -5,7 +5,6 @@
 #include <cstdlib>
 #include <fcntl.h>
 #include <filesystem>
-#include <fstream>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -40,30 +39,6 @@ OtherSide other_side(int descriptor) {
   return {static_cast<uid_t>(-1), text + ", from outside its user or process namespace"};
 }
 
-/// The file's owner proves nothing, because the member may see it through an ID-mapped mount, a
-/// group or an ACL. The kernel shows root which process holds the lock. That process must also have
-/// the socket's user, because a process ID can be used again.
-bool is_member(const OtherSide& server, const struct stat& lock) {
-  const std::filesystem::path process = "/proc/" + std::to_string(server.process);
-  const auto has = [](const std::filesystem::path& path, const std::string& beginning) {
-    std::ifstream file(path);
-    for (std::string line; std::getline(file, line);) {
-      if (line.starts_with(beginning)) return true;
-    }
-    return false;
-  };
-  std::error_code failed;
-  for (std::filesystem::directory_iterator each(process / "fd", failed), end;
-       !failed && each != end;
-       each.increment(failed)) {
-    struct stat open = {};
-    if (::stat(each->path().c_str(), &open) == 0 && open.st_dev == lock.st_dev &&
-        open.st_ino == lock.st_ino && has(process / "fdinfo" / each->path().filename(), "lock:"))
-      return has(process / "status", "Uid:\t" + std::to_string(server.user) + "\t");
-  }
-  return false;
-}
-
 std::string program_name() {
   return program_invocation_short_name;
 }
@@ -87,11 +62,6 @@ int open_local() {
   const int descriptor = ::socket(AF_UNIX, SOCK_STREAM, 0);
   if (descriptor >= 0) (void)::fcntl(descriptor, F_SETFD, FD_CLOEXEC);
   return descriptor;
-}
-
-/// These systems have no ID-mapped mounts.
-bool is_member(const OtherSide& server, const struct stat& lock) {
-  return server.user == lock.st_uid;
 }
 
 #ifdef __APPLE__

@@ -113,6 +113,11 @@ Operation::Outcome Operation::dispatch() {
   if (ready && is("may-stop")) target_.vitals->measure();
   if (ready) ready = look();
   if (!ready) return std::move(ready).error();
+  // A host that has just died shows life for a moment.
+  for (int looks = is("recover") || is("restore") ? 20 : 0; looks > 0 && !view_.one_way.empty();
+       --looks) {
+    if (!look_again()) return Errc::stopped;
+  }
   if (verb->scope == Verb::Scope::placement && target_.cluster == nullptr)
     return Error(Errc::not_supported, word(0) + " needs a program with PlacementOptions");
   const Function function = function_of(*verb);

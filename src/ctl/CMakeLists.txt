@@ -1,6 +1,7 @@
 # The tool compiles its share of the protocol itself, and so needs no other library at run time.
 add_executable(raftkit-ctl arguments.cpp files.cpp main.cpp
-               ../config/go_duration.cpp ../config/go_values.cpp ../control/local_socket.cpp ../control/local_socket_posix.cpp ../control/protocol.cpp)
+               ../config/go_duration.cpp ../config/go_values.cpp ../control/local_socket.cpp ../control/local_socket_posix.cpp
+               ../control/lock_holder_posix.cpp ../control/protocol.cpp)
 target_include_directories(raftkit-ctl PRIVATE ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(raftkit-ctl PRIVATE raftkit::wal raftkit_warnings)
 if(RAFTKIT_INSTALL)

@@ -43,7 +43,7 @@ def watch(machines: Machines, session: str) -> None:
     shows("#summary", f"All is well with 6 hosts and {sys.argv[4]} groups.")
     until(lambda: int(metric("host_awake")) <= 1, "only the list of hosts stays awake while the page is open")
     rules = re.sub(r"#.*", "", (ROOT / "docs/alerts.yml").read_text())
-    for name in re.findall(r"raftkit_\w+", rules):
+    for name in set(re.findall(r"raftkit_\w+", rules)) - {"raftkit_last_backup_age_seconds"}:  # It needs a backup.
         assert f"# TYPE {name} " in fetch(machines.page("h1") + "/metrics")[1], name
 
     machines.kill(5)

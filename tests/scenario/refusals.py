@@ -36,7 +36,7 @@ def unknown_flag(cluster):
 
 def value_that_cannot_be_read(cluster):
     refused(cluster, 0, 2, 'invalid value "abc" for flag -election-timeout', "ms", election_timeout="abc")
-    refused(cluster, 0, 2, 'invalid value "0.1s" for flag -heartbeat-interval', heartbeat_interval="0.1s")
+    refused(cluster, 0, 2, 'invalid value "100us" for flag -heartbeat-interval', heartbeat_interval="100us")
 
 
 def value_out_of_bounds(cluster):

@@ -114,11 +114,14 @@ void LeaderHandover::leave_to(NodeId target) {
   transfer_to(target);
 }
 
-bool LeaderHandover::is_good_successor(NodeId voter) const {
+bool LeaderHandover::avoids(NodeId voter) const {
   const auto tries = transfers_.find(voter);
-  if (tries != transfers_.end() && ports_.now() < tries->second.pause_ends_at) return false;
-  if (!connected_.contains(voter) || !distances_.is_current(voter) || !distances_.is_quick(voter))
-    return false;
+  return (tries != transfers_.end() && ports_.now() < tries->second.pause_ends_at) ||
+         !distances_.is_quick(voter);
+}
+
+bool LeaderHandover::is_good_successor(NodeId voter) const {
+  if (avoids(voter) || !connected_.contains(voter) || !distances_.is_current(voter)) return false;
   const RaftStatus status = node_.status();
   return !status.transfer_target && !status.membership->is_joint() &&
          status.membership->is_voter(voter) && !status.membership->is_witness(voter);

@@ -60,6 +60,8 @@ class LeaderHandover {
   void leave_to(NodeId target);
   /// Returns whether the voter is worth a transfer for balance, or away from a slow disk. (C8)
   [[nodiscard]] bool is_good_successor(NodeId voter) const;
+  /// Returns whether a failed transfer or a slow disk still counts against the voter.
+  [[nodiscard]] bool avoids(NodeId voter) const;
   /// The core chooses the successor of a leader that is being removed, so it must know which
   /// members work. (C4)
   void report_fitness(const Membership& members);

@@ -57,6 +57,11 @@ class LogRetention {
   [[nodiscard]] const SnapshotMeta& offered() const { return offered_; }
   /// Returns whether a follower cannot catch up until a snapshot has been saved.
   [[nodiscard]] bool is_snapshot_awaited() const { return schedule_.is_awaited(); }
+  /// Drops an entry that the follower cannot receive, so that it gets a snapshot instead.
+  void bypass(NodeId follower, Index entry) {
+    schedule_.forget(follower);
+    drop_before(entry + 1);
+  }
   /// Returns whether the next compaction concerns entries that a voter or the receiver of a
   /// snapshot lacks. The schedule then needs Snapshotter::set_sizes().
   [[nodiscard]] bool needs_sizes() const;

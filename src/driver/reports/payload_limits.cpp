@@ -59,7 +59,7 @@ void PayloadLimits::send(Envelope envelope) {
 void PayloadLimits::bypass_log(NodeId follower, const Entry& entry) {
   if (state_.now() < next_bypass_) return;
   next_bypass_ = state_.now() + state_.options().raft.election_timeout_ticks;
-  if (entry.id.index <= state_.dispatched().last.index) retention_.drop_before(entry.id.index + 1);
+  if (entry.id.index <= state_.dispatched().last.index) retention_.bypass(follower, entry.id.index);
   if (std::exchange(reported_, entry.id.index) == entry.id.index) return;
   ports_.own().observe_health(
       {HealthReport::Kind::entry_too_large,

@@ -472,7 +472,7 @@ void SimPlacement::check_leaders() const {
     const auto could_take = [idle](const SimGroup* group) {
       const driver::Driver& own = group->leader()->driver();
       const Member* member = hub::member_on(*own.membership(), idle->id());
-      return member != nullptr && own.handover().is_good_successor(member->id);
+      return member != nullptr && !own.handover().avoids(member->id);
     };
     const std::size_t its = led[idle].size();
     for (const auto& [host, groups] : led)

@@ -76,7 +76,7 @@ bool is_balanced(const SimWorld& world, const SimGroup& group) {
   };
   const auto is_better = [&](const SimReplica* each) {
     return group.membership().is_voter(each->id()) && !each->is_witness() &&
-           rank(each) > rank(leader);
+           rank(each) > rank(leader) && !leader->driver().handover().avoids(each->id());
   };
   return std::ranges::none_of(group.members(), is_better);
 }

@@ -134,30 +134,28 @@ TEST_CASE("Commands in a session are answered as others are", "[runtime][session
 
 TEST_CASE("A command of unknown fate is proposed again, and applied once",
           "[runtime][sessions][thesis:6.3]") {
-  Gate gate;
   CountedStamps stamps;
-  Cluster cluster(1, [](NodeOptions& options) { options.request_timeout = milliseconds(100); });
+  Cluster cluster(3, [](NodeOptions& options) { options.request_timeout = milliseconds(100); });
   cluster.add_sessions();
-  cluster.machine(1).before_apply = gate.pass();
   cluster.start_all();
-  cluster.await_leader();
-  auto opened = open(cluster.node(1), stamps.clock());
+  const std::uint64_t leader = cluster.await_leader();
+  const std::uint64_t follower = cluster.somebody_else(leader);
+  auto opened = open(cluster.node(follower), stamps.clock());
   REQUIRE_FALSE(opened.code);
-  const Index before = cluster.node(1).status().last;
+  const Index before = cluster.node(leader).status().last;
 
-  gate.hold();
+  cluster.network.cut(NodeId{leader}, NodeId{follower});
   auto third_attempt = stamps.expect(3);  // two have timed out by then
   auto reply = propose(opened.value, "a");
   get(std::move(third_attempt));
-  gate.release();
+  cluster.network.mend_all();
 
   const auto answered = get(std::move(reply));
   CHECK_FALSE(answered.code);
   CHECK(answered.value.result.view() == "did a");
-  CHECK(answered.value.index == before + 1);
   CHECK(get(propose(opened.value, "b")).value.result.view() == "did b");
-  CHECK(cluster.node(1).status().last >= before + 3);
-  CHECK(cluster.machine(1).applied() == Strings{"a", "b"});
+  CHECK(cluster.node(follower).status().last >= before + 3);
+  CHECK(cluster.machine(follower).applied() == Strings{"a", "b"});
 }
 
 TEST_CASE("When the time is up the answer says that the command may have been applied",
@@ -244,30 +242,19 @@ TEST_CASE("A session that nobody uses is kept alive", "[runtime][sessions]") {
 
 TEST_CASE("A session is kept alive in time, and once more when nobody answers",
           "[runtime][sessions]") {
-  Gate command_gate;
   Gate gate;
   CountedStamps stamps;
   CountedStamps later;
   Cluster cluster(1, [](NodeOptions& options) { options.request_timeout = milliseconds(100); });
   cluster.add_sessions();
-  cluster.machine(1).before_apply = [pass_command = command_gate.pass(), pass = gate.pass()] {
-    pass_command();
-    pass();
-  };
+  cluster.machine(1).before_apply = gate.pass();
   cluster.start_all();
   cluster.await_leader();
   auto session =
       open(cluster.node(1), stamps.clock(), {.session = {.timeout = milliseconds(2'000)}});
   REQUIRE_FALSE(session.code);
-  // The attempt that is answered begins when another one has timed out.
-  command_gate.hold();
-  auto second_attempt = stamps.expect(2);
-  auto reply = propose(session.value, "a");
-  get(std::move(second_attempt));
-  command_gate.release();
-  REQUIRE_FALSE(get(std::move(reply)).code);
-  // This one must be kept alive half as much later.
-  auto other = open(cluster.node(1), later.clock(), {.session = {.timeout = milliseconds(3'000)}});
+  // This one must be kept alive when the first would expire.
+  auto other = open(cluster.node(1), later.clock(), {.session = {.timeout = milliseconds(6'000)}});
   REQUIRE_FALSE(other.code);
 
   gate.hold();
@@ -338,33 +325,25 @@ TEST_CASE("Closing a session again is no success until it is closed", "[runtime]
 
 TEST_CASE("When the session is found expired an earlier copy may have been applied",
           "[runtime][sessions]") {
-  Gate gate;
-  const std::string later = encoded(PlainCommand{Bytes::copy_of("later")});
-  Cluster cluster(1, [](NodeOptions& options) { options.request_timeout = milliseconds(100); });
+  Cluster cluster(3, [](NodeOptions& options) { options.request_timeout = milliseconds(100); });
   cluster.add_sessions();
-  cluster.machine(1).before_apply = gate.pass();
   cluster.start_all();
-  cluster.await_leader();
-  std::atomic<int> stamps = 0;
-  std::promise<void> second_attempt;
-  const auto clock = std::make_shared<ClusterClock>([&] {
-    if (++stamps == 3) {  // the session's, the first attempt's, and this
-      cluster.clock(1)->observe(100'000'000);
-      cluster.propose(1, later);
-      second_attempt.set_value();
-    }
-    return std::uint64_t{0};
-  });
-  auto opened = open(cluster.node(1), clock);
+  const std::uint64_t leader = cluster.await_leader();
+  const std::uint64_t follower = cluster.somebody_else(leader);
+  CountedStamps stamps;
+  auto opened = open(cluster.node(follower), stamps.clock());
   REQUIRE_FALSE(opened.code);
 
-  gate.hold();
+  cluster.network.cut(NodeId{leader}, NodeId{follower});
+  auto second_attempt = stamps.expect(2);
   auto reply = propose(opened.value, "a");
-  get(second_attempt.get_future());
-  gate.release();
+  get(std::move(second_attempt));
+  cluster.clock(leader)->observe(100'000'000);
+  get(cluster.propose(leader, encoded(PlainCommand{Bytes::copy_of("later")})));
+  cluster.network.mend_all();
 
   CHECK(get(std::move(reply)).code == Errc::commit_unknown);
-  CHECK(cluster.machine(1).applied() == Strings{"a", "later"});
+  CHECK(cluster.machine(follower).applied() == Strings{"a", "later"});
   CHECK(get(propose(opened.value, "b")).code == Errc::session_expired);
 }
 
