@@ -67,18 +67,21 @@ Unmet unconverged(SimWorld& world, const SimOperator& its_operator) {
 
 // --- budgets
 
-bool is_balanced(const SimWorld& world, const SimGroup& group) {
+/// Returns whether a voter outranks the leader, which either avoids it for some minutes or does
+/// not.
+bool has_claimant(const SimWorld& world, const SimGroup& group, bool is_avoided) {
   const HostOptions& host = world.settings.host;
   const SimReplica* leader = group.settled_leader();
-  if (!host.balance_leaders || leader == nullptr || !has_quorum(group)) return true;
+  if (!host.balance_leaders || leader == nullptr || !has_quorum(group)) return false;
   const auto rank = [&](const SimReplica* each) {
     return (host.rank ? host.rank : hub::default_rank)(group.id, each->host().id());
   };
   const auto is_better = [&](const SimReplica* each) {
     return group.membership().is_voter(each->id()) && !each->is_witness() &&
-           rank(each) > rank(leader) && !leader->driver().handover().avoids(each->id());
+           rank(each) > rank(leader) &&
+           leader->driver().handover().avoids(each->id()) == is_avoided;
   };
-  return std::ranges::none_of(group.members(), is_better);
+  return std::ranges::any_of(group.members(), is_better);
 }
 
 Unmet unrested(SimWorld& world, const SimGroup& group) {
@@ -92,7 +95,7 @@ Unmet unrested(SimWorld& world, const SimGroup& group) {
     if (!each->is_up() || each->state() != hub::Replica::State::asleep)
       return "rest: a group does not sleep";
   }
-  if (world.now() < group.last_message + milliseconds(1'500))
+  if (world.now() < group.last_message + milliseconds(1'500) && !has_claimant(world, group, true))
     return "rest: hosts send more than beats";
   return std::nullopt;
 }
@@ -102,7 +105,8 @@ Unmet untidy(SimWorld& world) {
     world.last_group = id;
     if (has_left_over(group)) return "tidiness: a removed replica is not erased";
     if (group.has_single_node()) continue;  // A Node neither sleeps nor ranks its peers.
-    if (!is_balanced(world, group)) return "balance: the leader is not on the best-ranked host";
+    if (has_claimant(world, group, false))
+      return "balance: the leader is not on the best-ranked host";
     if (Unmet missing = unrested(world, group)) return missing;
   }
   return std::nullopt;
