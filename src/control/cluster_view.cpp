@@ -17,6 +17,14 @@ std::optional<NodeId> id_in(std::string_view word) {
   return parse_node_id(word.starts_with("0x") ? word.substr(2) : word);
 }
 
+void take_links(ClusterView& view, NodeId id) {
+  for (const auto& [other, link] : view.hosts.at(id).details.links) {
+    if (link.error.empty() && id != view.self) view.hosts[other].is_reached = true;
+    if (!link.error.empty()) view.hosts[other].broken_links[id] = link;
+    if (link.shows_life) view.hosts[other].shows_life = true;
+  }
+}
+
 void take_report(ClusterView& view, NodeId id, Result<HostReport>& report) {
   HostView& host = view.hosts[id];
   if (report || report.error() != Errc::peer_unreachable) {
@@ -33,11 +41,7 @@ void take_report(ClusterView& view, NodeId id, Result<HostReport>& report) {
   host.log_bytes = report->log_bytes;
   host.events = std::move(report->events);
   host.details = std::move(report->details);
-  for (const auto& [other, link] : host.details.links) {
-    if (link.error.empty() && id != view.self) view.hosts[other].is_reached = true;
-    if (!link.error.empty()) view.hosts[other].broken_links[id] = link;
-    if (link.shows_life) view.hosts[other].shows_life = true;
-  }
+  take_links(view, id);
   for (const auto& [other, member] : report->hosts) {
     if (other == id || view.hosts[other].member.name.empty()) view.hosts[other].member = member;
   }

@@ -183,7 +183,10 @@ class Diagnosis {
             "the group is removed, but its replica is not erased yet",
             remedy});
     }
-    if (!host.is_used) return;
+    if (host.is_used) examine_links(id, host);
+  }
+
+  void examine_links(NodeId id, const HostView& host) {
     if (host.state == State::silent) note({Code::host_silent, id});
     const std::string name = view_.name_of(id);
     Problem lost{Code::host_unreachable, id, {}, name + " is unreachable"};

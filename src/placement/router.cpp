@@ -265,7 +265,10 @@ void Router::attempt_query(GroupCall call, Deadlines deadlines, Answer done) {
       };
   if (host == NodeId{0}) return answered({Errc::no_leader});
   if (host == site_.id()) return local_.query(call.group, call.payload, std::move(answered));
-  ask(host, call, std::max(deadlines.answer, site_.now()) - site_.now(), std::move(answered));
+  ask(host,
+      std::move(call),
+      std::max(deadlines.answer, site_.now()) - site_.now(),
+      std::move(answered));
 }
 
 /// A request ends when its host falls silent or its connection breaks. Otherwise that host answers

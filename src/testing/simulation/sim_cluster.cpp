@@ -182,8 +182,9 @@ void SimCluster::allow_leaders(SimFault fault) {
 
 void SimCluster::finish() {
   SimRecovery recovery(world_, operator_, faults_);
-  if (!world_.is_cut_short() && !faults_.has_left_model()) recovery.serve_again();
-  if (!world_.is_cut_short() && !faults_.has_left_model()) {
+  const auto goes_on = [this] { return !world_.is_cut_short() && !faults_.has_left_model(); };
+  if (goes_on()) recovery.serve_again();
+  if (goes_on()) {
     if (options_.back_up_and_restore && world_.origin == nullptr)
       world_.await(seconds(16), "no backup is taken", [this] { return backup_.has_value(); });
     recovery.converge();
@@ -194,13 +195,14 @@ void SimCluster::finish() {
   }
   if (world_.has_lost_last_copy || (options_.damage && faults_.has_left_model())) return;
   if (ends_with_returns(options_)) return returns_.run();
-  if (options_.placed && !options_.command && !faults_.has_left_model()) lasting_.run();
+  if (options_.placed && !options_.command && goes_on()) lasting_.run();
   if (options_.seed % 4 == 0 && !options_.placed) recovery.force_new_group();
-  if (options_.damage && options_.seed % 4 == 2) damage_all_copies(world_, world_.group({}));
-  if (options_.damage && options_.seed % 4 == 3) remove_last_copy(world_, world_.group({}));
+  const std::uint64_t damage = options_.damage ? options_.seed % 4 : 0;
+  if (damage == 2) damage_all_copies(world_, world_.group({}));
+  if (damage == 3) remove_last_copy(world_, world_.group({}));
   const bool makes_mistakes =
       options_.unequal && !options_.command && !options_.damage && options_.seed % 4 != 0;
-  if (!makes_mistakes || faults_.has_left_model() || world_.is_cut_short()) return;
+  if (!makes_mistakes || !goes_on()) return;
   faults_.heal();
   world_.run_for(seconds(10));
   if (options_.owned && options_.seed % 4 == 1) return move_with_mistakes(world_, world_.group({}));

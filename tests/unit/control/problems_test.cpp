@@ -171,7 +171,7 @@ TEST_CASE("A remedy has the program's own words in place of a command that it re
 }
 
 TEST_CASE("The newest backup of any member counts, and only while all of them report") {
-  constexpr std::uint64_t limit = 26 * 3'600;
+  constexpr std::uint64_t limit = std::uint64_t{26} * 3'600;
   Members members(3);
   CHECK(backup_gauge(members.view()).empty());
   members.reports.at(kOne)->details.backup_seconds = limit + 500;

@@ -89,51 +89,60 @@ TEST_CASE_METHOD(Watched, "Each disk is judged by its own limit, and the worst i
   CHECK(details.findings.at(0).seconds == 8U);
 }
 
-TEST_CASE_METHOD(Watched, "TLS files are judged by the next connection and the next start") {
-  Pki pki;
-  const Issued ca = pki.make_ca("CN=ca");
-  const Issued other_ca = pki.make_ca("CN=other");
-  CertificateForm form{.extensions = {{"subjectAltName", "DNS:here"}}};
-  TlsOptions& tls = sources.peer_tls = pki.showing(pki.make(form, &ca));
-  tls.trusts_any_server = false;
-  tls.trusted_ca_file = pki.save(certificate_text(ca));
-  sources.peer_urls = {"http://plain:1", "https://proxy:1", "https://here:1"};
-  member.status_tls = pki.showing(pki.make({}));
-  const auto put = [&](const std::string& path, const std::string& text) {
+/// A member with TLS, whose certificate its own bundle accepts.
+struct Encrypted : Watched {
+  Encrypted() {
+    tls = pki.showing(pki.make(form, &ca));
+    tls.trusts_any_server = false;
+    tls.trusted_ca_file = pki.save(certificate_text(ca));
+    sources.peer_urls = {"http://plain:1", "https://proxy:1", "https://here:1"};
+    member.status_tls = pki.showing(pki.make({}));
+    start();
+    REQUIRE(codes().empty());
+  }
+
+  void put(const std::string& path, const std::string& text) {
     std::filesystem::rename(pki.save(text), path);
-  };
-  const auto renew = [&](const Issued& issuer) {
+  }
+  Codes renew(const Issued& issuer) {
     const Issued next = pki.make(form, &issuer);
     put(tls.cert_file, certificate_text(next));
     CHECK(codes().back() == Code::certificates_kept);
     put(tls.key_file, key_text(next));
     return codes();
-  };
-  start();
-  REQUIRE(codes().empty());
+  }
 
-  SECTION("a new CA needs its bundle") {
-    CHECK(renew(other_ca) == Codes{Code::certificate_refused});
-    CHECK(codes(24h * 400).front() == Code::certificate_expired);
-    CHECK(std::ranges::count(codes(24h * 400), Code::certificate_refused) == 0);
-    put(tls.trusted_ca_file, certificate_text(other_ca));
-    CHECK(codes().empty());
-    CHECK(codes(24h * 360).front() == Code::certificate_expires);
-  }
-  SECTION("a certificate needs the member's name") {
-    form.extensions = {{"subjectAltName", "DNS:plain"}};
-    CHECK(renew(ca) == Codes{Code::certificate_refused});
-  }
-  SECTION("a member whose bundle has never had its own CA is not judged") {
-    put(tls.trusted_ca_file, certificate_text(other_ca));
-    start();
-    CHECK(codes().empty());
-    CHECK(renew(ca).empty());
-  }
-  SECTION("the status port needs its key") {
-    std::filesystem::remove(member.status_tls.key_file);
-    CHECK(codes() == Codes{Code::certificates_kept});
-  }
+  Pki pki;
+  const Issued ca = pki.make_ca("CN=ca");
+  const Issued other_ca = pki.make_ca("CN=other");
+  CertificateForm form{.extensions = {{"subjectAltName", "DNS:here"}}};
+  TlsOptions& tls = sources.peer_tls;
+};
+
+TEST_CASE_METHOD(Encrypted, "A certificate of a new CA is a problem until the bundle has that") {
+  CHECK(renew(other_ca) == Codes{Code::certificate_refused});
+  CHECK(codes(24h * 400).front() == Code::certificate_expired);
+  CHECK(std::ranges::count(codes(24h * 400), Code::certificate_refused) == 0);
+  put(tls.trusted_ca_file, certificate_text(other_ca));
+  CHECK(codes().empty());
+  CHECK(codes(24h * 360).front() == Code::certificate_expires);
+}
+
+TEST_CASE_METHOD(Encrypted, "A certificate needs a name at which the peers call with TLS") {
+  form.extensions = {{"subjectAltName", "DNS:plain"}};
+  CHECK(renew(ca) == Codes{Code::certificate_refused});
+}
+
+TEST_CASE_METHOD(Encrypted, "A member whose bundle has never had its own CA is not judged") {
+  put(tls.trusted_ca_file, certificate_text(other_ca));
+  start();
+  CHECK(codes().empty());
+  CHECK(renew(ca).empty());
+}
+
+TEST_CASE_METHOD(Encrypted, "A member could not start again without the status port's key") {
+  std::filesystem::remove(member.status_tls.key_file);
+  CHECK(codes() == Codes{Code::certificates_kept});
 }
 
 TEST_CASE_METHOD(Watched, "A job that has ignored its token for 30 seconds is a problem") {

@@ -44,6 +44,12 @@ TEST_CASE("A follower is near until it has missed a whole election timeout", "[d
   CHECK((!group.seen_by(3).is_near(kThird) && group.seen_by(3).ticks_behind() > kTimeout));
   CHECK((group.seen_by(3).stands_still() && !group.seen_by(1).makes_progress(kThird)));
   CHECK((group.seen_by(1).is_current(NodeId{2}) && group.seen_by(1).makes_progress(NodeId{2})));
+}
+
+TEST_CASE("A follower that has caught up is current again", "[driver][C7]") {
+  Trio group;
+  group.hold(3, Port::state_machine);
+  group.pass(3 * kTimeout + 3, true);
 
   group.resume(3, Port::state_machine);
   group.pass(4, true);

@@ -118,7 +118,8 @@ placement::Survey::Round round_of(const Situation& given,
       add(host, {});
     if (id == GroupId{1} && given.learner != 0) add(NodeId{given.learner}, group.hosts.back());
   }
-  for (std::size_t each = 1; given.stale != 0 && each <= given.voters.size(); ++each)
+  const std::size_t stale_replicas = given.voters.size() * std::min<std::size_t>(given.stale, 1);
+  for (std::size_t each = 1; each <= stale_replicas; ++each)
     round.reports[NodeId{given.stale}].stored.emplace_back(each);
   for (auto& [host, report] : round.reports) {
     if (given.free.empty()) break;
