@@ -73,8 +73,11 @@ class Operated : public VirtualCluster {
     CHECK((reply.kind == Kind::failed || reply.kind == Kind::unwell));
     return reply.text;
   }
+  [[nodiscard]] control::HostReport report_of(std::size_t number) {
+    return targets_.at((*this)[number].id()).make_report();
+  }
   [[nodiscard]] bool is_ready(std::size_t number) {
-    const control::HostReport own = targets_.at((*this)[number].id()).make_report();
+    const control::HostReport own = report_of(number);
     return !own.start && still_serves(own);
   }
 
@@ -111,6 +114,18 @@ TEST_CASE("A host is ready when it has caught up, and while it reaches a leader"
   cluster[1].kill();
   cluster.pass(seconds(10));
   CHECK_FALSE(cluster.is_ready(2));
+  CHECK_FALSE(cluster.report_of(2).start);
+}
+
+TEST_CASE("A leader reports how far each follower has come") {
+  Operated cluster;
+  cluster[0].take_leadership(GroupId{0});
+
+  const control::ReplicaReport own = cluster.report_of(0).replicas.at(GroupId{0});
+
+  REQUIRE(own.members.size() == 3);
+  for (const control::MemberReport& each : own.members)
+    CHECK((each.id == own.id || each.match > Index{1}));
 }
 
 TEST_CASE("The tables list the groups and the members, and a wrong group is refused") {

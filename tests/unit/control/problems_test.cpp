@@ -90,6 +90,28 @@ TEST_CASE("A member that another one reaches is not called dead, and no removal 
   CHECK_THAT(status_text(view), Contains("m1 cannot reach m2 (no route)") && !Contains("remove"));
 }
 
+TEST_CASE("A member that was not asked is unreachable if the link of another one to it is broken") {
+  Members members(3);
+  members.reports.erase(kThree);
+  CHECK_FALSE(members.view().has(Code::host_unreachable));
+
+  members.cut(kTwo, kThree);
+
+  CHECK(members.view().has(Code::host_unreachable));
+}
+
+TEST_CASE("A host that the list lacks is no member, but only once the list has begun") {
+  const bool is_begun = GENERATE(false, true);
+  ClusterView view = Members(1).view();
+  placement::HostList list;
+  list.is_begun = is_begun;
+  view.list = std::make_shared<const placement::HostList>(list);
+
+  view.problems = diagnose(view);
+
+  CHECK(view.has(Code::not_a_member) == is_begun);
+}
+
 TEST_CASE("A member that falls silent during the survey is not left out") {
   Members members(2);
   members.reports.at(kOne)->details.links[kTwo] = {};
