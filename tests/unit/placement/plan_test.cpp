@@ -233,6 +233,13 @@ TEST_CASE("The placement orders what each situation needs", "[placement]") {
       {"a list with three of five voters in one zone",
        {.hosts = 5, .voters = {}, .list = {1, 2, 3, 4, 5}, .zones = "bcaaa"},
        "remove list 3>0;"},
+      {"a list that has lost a voter",
+       {.hosts = 3, .voters = {}, .silent = {3}, .list = {1, 2, 3}},
+       "",
+       "add a host"},
+      {"two voters in one zone, and room only in another that is taken",
+       {.hosts = 5, .full = {5}, .zones = "aabbc"},
+       ""},
       {"a move that was interrupted", {.learner = 4}, "move 1 3>4;"},
       {"a move whose target has just failed",
        {.learner = 4, .silent = {4}, .ticks = kSteadyTicks},
@@ -563,6 +570,57 @@ TEST_CASE("The placement evens out replicas, and separates those of one zone", "
   CHECK((situation.zones.empty() || moves.front().from != NodeId{3}));
 }
 
+TEST_CASE("An empty host takes its first replica from the fullest hosts", "[placement]") {
+  const Numbers fuller{1, 2, 3};
+  const Numbers emptier{4, 5, 6};
+
+  const placement::Plan plan =
+      plan_for({.hosts = 7, .voters = {emptier, fuller, fuller, fuller, emptier}});
+
+  REQUIRE(plan.overview.moves.size() == 1);
+  CHECK(plan.overview.moves.front().from.value <= 3);
+}
+
+TEST_CASE("The list of hosts asks for no host merely because it has few voters", "[placement]") {
+  const placement::Plan plan = plan_for({.hosts = 3, .voters = {}, .full = {3}, .list = {1, 2}});
+
+  CHECK_THAT(Catch::Detail::stringify(plan.overview.waiting), !Catch::Contains("add a host"));
+}
+
+TEST_CASE("Groups that are founded in one round are spread evenly", "[placement]") {
+  const Situation situation{.hosts = 6, .voters = {}};
+  placement::HostList list = list_of(situation);
+  for (std::uint64_t group = 1; group <= 20; ++group)
+    list.groups[GroupId{group}].stage = placement::Stage::wanted;
+  placement::Survey survey;
+  survey.take(list, round_of(situation, list, 0), rules());
+
+  std::map<NodeId, int> load;
+  for (const auto& [id, group] : make_plan(list, survey, rules()).change.placed) {
+    for (const NodeId host : group.hosts)
+      ++load[host];
+  }
+
+  REQUIRE(load.size() == 6);
+  for (const auto& [host, replicas] : load)
+    CHECK(replicas == 10);
+}
+
+TEST_CASE("Only a new cluster waits for a founder that is silent", "[placement]") {
+  const Situation situation{.voters = {}, .silent = {3}};
+  const bool has_history = GENERATE(false, true);
+  placement::HostList list = list_of(situation);
+  list.is_begun = false;
+  placement::Survey::Round round = round_of(situation, list, 0);
+  round.reports.at(NodeId{2}).has_history = has_history;
+  placement::Survey survey;
+  survey.take(list, round, rules());
+
+  list.apply(make_plan(list, survey, rules()).change);
+
+  CHECK(list.is_begun == has_history);
+}
+
 TEST_CASE("A cluster that had groups before its list founds none of them again", "[placement]") {
   const Situation situation{.voters = {}};
   const bool has_history = GENERATE(false, true);
@@ -584,6 +642,7 @@ TEST_CASE("A cluster that had groups before its list founds none of them again",
 TEST_CASE("A host with another directory of this cluster is listed anew", "[placement]") {
   const Situation situation{.emptied = 3};
   placement::HostList list = list_of(situation);
+  const bool is_retired = list.hosts.at(NodeId{3}).is_retired = GENERATE(false, true);
   list.hosts.at(NodeId{3}).member.store = StoreId{1};
   std::uint64_t origin = kOrigin;
   std::uint64_t ticks = kSteadyTicks;
@@ -612,7 +671,8 @@ TEST_CASE("A host with another directory of this cluster is listed anew", "[plac
   const placement::Plan plan = make_plan(list, survey, rules());
 
   CHECK(plan.change.forgotten.size() == (is_forgotten ? 1 : 0));
-  CHECK(text_of(plan).empty());
+  CHECK(plan.change.retired.size() == (is_forgotten && is_retired ? 1 : 0));
+  CHECK((is_retired || text_of(plan).empty()));
 }
 
 TEST_CASE("Neither a late plan nor a host's options bring a removed group back", "[placement]") {

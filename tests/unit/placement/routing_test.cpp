@@ -29,6 +29,16 @@ TEST_CASE("A host that has just started locates a group, and names its leader fi
   }
 }
 
+TEST_CASE("A host that starts again names the leader at its first call") {
+  VirtualCluster cluster(3);
+  cluster.found();
+  must(cluster[0].change({.paused = true}));
+  cluster[0].stop();
+  cluster[2].take_leadership({});
+
+  CHECK(cluster[0].start().locate({}).at(0) == cluster[2].id());
+}
+
 TEST_CASE("An empty command is refused before the program is asked for its version") {
   struct Inspecting final : CounterMachine {
     explicit Inspecting(bool& flag) : has_seen_empty(flag) {}
