@@ -87,7 +87,7 @@ target_link_libraries(raftkit_virtual_cluster PUBLIC raftkit::testing raftkit::s
 raftkit_test_code(raftkit_virtual_cluster)
 unit_program(placement FOLDERS placement LIBRARIES raftkit_virtual_cluster)
 unit_program(timers FOLDERS timers LIBRARIES raftkit_virtual_cluster)
-unit_program(control FOLDERS control LIBRARIES raftkit_virtual_cluster raftkit::raftkit)
+unit_program(control FOLDERS control LIBRARIES raftkit_virtual_cluster raftkit::raftkit raftkit_testing_disk)
 raftkit_uses_asio(raftkit_virtual_cluster unit_placement unit_timers unit_control)
 if(NOT RAFTKIT_SANITIZE)
   get_target_property(boost_options Boost::headers INTERFACE_INCLUDE_DIRECTORIES)
