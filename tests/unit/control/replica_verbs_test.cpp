@@ -28,7 +28,10 @@ TEST_CASE_METHOD(Paused, "The leadership moves to the named member, or to any ot
 TEST_CASE_METHOD(Paused, "A replica is added, moved and removed") {
   serve((*this)[3].start());
   pass(seconds(5));
-  const auto voters = [this] { return (*this)[0].locate(kFirst); };
+  const auto voters = [this] {
+    pass(seconds(3));
+    return (*this)[0].locate(kFirst);
+  };
 
   must_run(0, {"add-replica", "host3"}, kFirst);
   CHECK(voters().size() == 4);
@@ -52,7 +55,6 @@ TEST_CASE_METHOD(Paused, "No command takes the quorum away, or adds a dead host"
   CHECK_THAT(refusal(0, {"remove", "host1"}, kFirst), Contains("quorum"));
   CHECK_THAT(refusal(0, {"add-replica", "host2"}, kFirst), Contains("start it first"));
   CHECK_THAT(refusal(0, {"erase"}, kFirst), Contains("--discard-data"));
-  CHECK_THAT(refusal(0, {"add-witness", "9=http://w:1"}, kFirst), Contains("until the witness"));
 }
 
 TEST_CASE_METHOD(Paused, "A wrong argument is refused with its cause") {

@@ -456,11 +456,13 @@ struct Rounds {
                   std::uint64_t ticks,
                   const std::function<void(placement::HostReport&)>& change = {}) {
     const placement::HostList list = list_of(given);
+    placement::Rules own = rules();
+    own.max_moves = given.max_moves;
     for (const std::uint64_t end = now + ticks; now < end; ++now) {
       placement::Survey::Round round = round_of(given, list, now);
       if (change) change(round.reports.at(NodeId{1}));
       survey.take(list, round, rules());
-      plan = make_plan(list, survey, rules());
+      plan = make_plan(list, survey, own);
       survey.note_moves(plan.overview.moves);
       for (const auto& [group, host] : plan.failed_targets)
         survey.note_called_off(group, host);
@@ -493,6 +495,55 @@ TEST_CASE("A move without progress frees its slot, and shows what is left", "[pl
   CHECK((shown.is_stuck && shown.age_ticks == 3 * kSteadyTicks));
   CHECK((shown.gap.entries == 7 && shown.gap.snapshot_bytes == 9));
   CHECK(shown.gap.error == (own_error == Errc{} ? Errc::not_caught_up : own_error));
+}
+
+TEST_CASE("A new replica is called off when the group has enough voters", "[placement]") {
+  const auto replaces_nobody = [](placement::HostReport& report) {
+    report.led.at(GroupId{1}).members.back().replaces = {};
+  };
+
+  CHECK(Rounds().run({.learner = 4}, 1, replaces_nobody) == "remove 1 4>0;");
+  CHECK(Rounds().run({.voters = {{1, 2}}, .learner = 4}, 1, replaces_nobody) == "move 1 0>4;");
+}
+
+TEST_CASE("A move of the list does not count as a host's load", "[placement]") {
+  const Situation given{.voters = {{1, 2, 3}, {2, 1, 3}}, .max_moves = 2, .list = {1, 2, 3}};
+  const auto moves_list = [](placement::HostReport& report) {
+    report.working = {{placement::Order::Kind::move, kHostListGroup, NodeId{3}, NodeId{4}}};
+  };
+
+  CHECK_THAT(Rounds().run(given, 2 * kSteadyTicks, moves_list), Catch::Contains(">4;"));
+}
+
+TEST_CASE("A move is not stuck for the time in which its group has no leader", "[placement]") {
+  const auto keeps_failing = [](placement::HostReport& report) {
+    report.working = {{placement::Order::Kind::move, GroupId{1}, NodeId{3}, NodeId{4}}};
+  };
+  Rounds rounds;
+  rounds.run({.retired = {3}}, 2, keeps_failing);
+
+  rounds.run({.retired = {3}}, 4 * kSteadyTicks, [](auto& report) { report.led.clear(); });
+
+  CHECK(rounds.survey.trouble_of(GroupId{1}, NodeId{4}).ticks < kSteadyTicks);
+}
+
+TEST_CASE("The founders stay listed until each has run", "[placement]") {
+  const Situation situation{};
+  const bool has_run = GENERATE(false, true);
+  placement::HostList list = list_of(situation);
+  list.groups.at(GroupId{1}).founders = {{.id = NodeId{1}}, {.id = NodeId{2}}, {.id = NodeId{3}}};
+  placement::Survey::Round round = round_of(situation, list, 0);
+  round.reports.at(NodeId{1}).led.at(GroupId{1}).members.back().has_run = has_run;
+  placement::Survey survey;
+  survey.take(list, round, rules());
+
+  list.apply(make_plan(list, survey, rules()).change);
+
+  CHECK(list.groups.at(GroupId{1}).founders.empty() == has_run);
+}
+
+TEST_CASE("A silent host is the only reason that the status gives", "[placement]") {
+  CHECK(plan_for({.silent = {4}, .ticks = 1}).overview.waiting.size() == 1);
 }
 
 TEST_CASE("A move that never gets its learner is stuck, and then fails", "[placement]") {

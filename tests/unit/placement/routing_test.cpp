@@ -39,6 +39,21 @@ TEST_CASE("A host that starts again names the leader at its first call") {
   CHECK(cluster[0].start().locate({}).at(0) == cluster[2].id());
 }
 
+TEST_CASE("A group is located although the first host that is asked knows no leader") {
+  VirtualCluster cluster(3);
+  cluster.found();
+  must(cluster[0].change({.paused = true}));
+  VirtualHost& remote = cluster[3].start();
+  cluster.await([&] { return remote.locate({}).size() == 3; });
+  const std::size_t wiped = GENERATE(0U, 1U, 2U);
+  VirtualHost& leader = cluster[(wiped + 1) % 3];
+  leader.take_leadership({});
+
+  must(cluster[wiped].erase_replica({}));
+
+  CHECK(remote.locate({}).at(0) == leader.id());
+}
+
 TEST_CASE("An empty command is refused before the program is asked for its version") {
   struct Inspecting final : CounterMachine {
     explicit Inspecting(bool& flag) : has_seen_empty(flag) {}
