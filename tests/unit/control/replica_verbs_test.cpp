@@ -106,6 +106,50 @@ TEST_CASE_METHOD(Paused, "A backup is refused without a quorum, unless it may be
   CHECK_THAT(refusal(0, {"status"}), Contains("Groups that serve no call: 2."));
 }
 
+TEST_CASE_METHOD(Paused, "A backup that fails gives its own error") {
+  CHECK_THAT(refusal(0, {"backup", "/none/file"}, kFirst), Contains("/none"));
+}
+
+TEST_CASE_METHOD(Paused, "One replica holds the level until it is released") {
+  must_run(1, {"hold-level", "1"}, kFirst);
+  CHECK(report_of(1).details.held_level == 1U);
+  CHECK_FALSE(report_of(0).details.held_level);
+
+  must_run(1, {"release-level"}, kFirst);
+
+  pass(seconds(1));
+  CHECK_FALSE(report_of(1).details.held_level);
+}
+
+TEST_CASE_METHOD(Paused, "A witness is ready, but has no state that could be used") {
+  serve((*this)[3].start());
+  pass(seconds(5));
+
+  must_run(0, {"add-witness", "host3"}, kFirst);
+
+  pass(seconds(5));
+  CHECK(report_of(3).replicas.at(kFirst).is_ready);
+  CHECK_FALSE(report_of(3).replicas.at(kFirst).is_sound);
+  CHECK_THAT(refusal(0, {"repair", "host3"}, kFirst), Contains("cannot be the source"));
+}
+
+TEST_CASE("A host is not ready while its groups lack replicas, but does not wait for ever") {
+  Operated cluster;
+  cluster.placement->replicas = 4;
+  for (std::size_t each = 0; each < 3; ++each) {
+    cluster[each].stop();
+    cluster.serve(cluster[each].start());
+  }
+  cluster.pass(seconds(10));
+  CHECK_THAT(cluster.refusal(0, {"status"}), Contains("only 3 of the 4 wanted"));
+  cluster[3].fill_disk();
+  cluster.serve(cluster[3].start());
+
+  cluster.pass(seconds(15));
+  CHECK_FALSE(cluster.is_ready(3));
+  cluster.await([&] { return cluster.is_ready(3); });
+}
+
 TEST_CASE_METHOD(Paused, "A replica that hangs is reported by its host") {
   (*this)[2].troubles.is_stuck = true;
   (*this)[0].ask(kFirst);
@@ -143,6 +187,7 @@ TEST_CASE_METHOD(Paused, "An error names what the replica knows about its cause"
 
   CHECK_THAT(explained(Errc::not_leader), Contains("group 1: ") && Contains("leads in term"));
   CHECK_THAT(explained(Errc::peer_not_found), Contains("the members are"));
+  CHECK_THAT(explained(Errc::already_exists), Contains("the members are"));
   CHECK_THAT(explained(Errc::overloaded), Contains("fewer concurrent calls"));
   (*this)[1].kill();
   (*this)[2].kill();

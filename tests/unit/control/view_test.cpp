@@ -25,6 +25,8 @@ TEST_CASE("A host is named by its name, its ID or its URL, unless that is ambigu
   CHECK_THAT(message_of(view.find_host("9")), Contains("is none of m1") && !Contains("ID="));
   CHECK(view.word_for(kTwo) == "m2");
   CHECK(view.word_for(kThree) == to_string(kThree));
+  view.hosts.at(kThree).member.name = "m_3.a-b";
+  CHECK(view.word_for(kThree) == "m_3.a-b");
   view.hosts.at(kThree).member.name = "m2";
   CHECK_THAT(message_of(view.find_host("m2")), Contains("is ambiguous"));
   CHECK(view.word_for(kTwo) == to_string(kTwo));
@@ -172,6 +174,36 @@ TEST_CASE("The events of all members are listed by their time") {
   REQUIRE(table.rows.size() == 2);
   CHECK(control::text_of(table.rows[0][1]) == "m2");
   CHECK(control::text_of(table.rows[1][0]) == "1970-01-01T00:00:02.005Z");
+}
+
+TEST_CASE("Learners do not count for a quorum, and neither does a member that is removed") {
+  Members members(3);
+  SECTION("a learner") {
+    members.replica(kOne).members.at(2).is_voter = false;
+    CHECK_THAT(members.refusal(Step::stop, {kTwo}), Contains("quorum"));
+  }
+  SECTION("a removal") {
+    members.replica(kOne).members.pop_back();
+    CHECK(weigh(members.view(), {}, Step::remove, {kTwo}));
+  }
+}
+
+TEST_CASE("The list says how many voters a group wants, and where a silent group lies") {
+  placement::HostList list{.version = {}, .is_begun = true};
+  list.groups[GroupId{1}].hosts = {kTwo};
+  ClusterView view{kOne, true};
+  view.list = std::make_shared<const placement::HostList>(list);
+  view.options.replicas = 5;
+  view.groups.try_emplace(GroupId{1});
+  control::HostReport own;
+  own.replicas[GroupId{2}] = {};
+
+  view.take(ClusterView::Reports{{kOne, own}});
+
+  CHECK(view.groups.at(GroupId{1}).newest.members.at(0).host == kTwo);
+  CHECK(view.groups.at(GroupId{2}).newest.members.empty());
+  CHECK(view.wanted_voters(GroupId{1}) == 5);
+  CHECK(view.wanted_voters(GroupId{2}) == 0);
 }
 
 TEST_CASE("A host without replicas serves while it reaches another, unless it is refused") {
