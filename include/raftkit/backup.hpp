@@ -43,6 +43,9 @@ struct BackupOptions {
   std::function<void(const BackupProgress&)> progress = {};
   /// Lets a member without a quorum save what it has applied, which may lack acknowledged commands.
   bool may_be_stale = false;
+  /// Lets Service::backup_cluster() save each group at its own instant, without a pause. The backup
+  /// may then have a command of one group, but lack its cause in another.
+  bool may_be_torn = false;
 };
 
 /// Writes all of `source` to PATH.tmp, and renames that file to `path` when it is complete and

@@ -41,6 +41,11 @@ class Node;
 /// A Replica is cheap to copy, and stays valid when a host restarts the replica. Thread-safe.
 class Replica {
  public:
+  /// Returns the group to which the calls go.
+  [[nodiscard]] GroupId group() const { return group_; }
+  /// Returns the calls on another group of the same Service, whose replica need not exist yet.
+  [[nodiscard]] Replica replica(GroupId group) const { return {service_, group}; }
+
   /// Replicates `command`, and gives a Result<ProposeResult> with the state machine's answer. If
   /// the state machine has sessions, raftkit repeats the command for up to
   /// SessionClientOptions::retry_for, and applies it only once. With PlacementOptions, the call
@@ -135,11 +140,11 @@ class Replica {
   /// host and follows the group's moves.
   ///
   /// Errors:
-  /// - timed_out: CallLimits::timeout has passed, which may exceed NodeOptions::request_timeout.
-  ///   Without one, the call waits for any time.
-  /// - overloaded: The watches of this host or member take 128 MiB. Each counts 1 KiB, and the
-  ///   sizes of `question` and `known`.
-  /// - no_leader: The replica has lost touch with its group, and no other one could be asked.
+  /// - timed_out: CallLimits::timeout has passed, and nothing has changed. The timeout may exceed
+  ///   NodeOptions::request_timeout. Without one, the call waits for any time.
+  /// - no_leader: This host cannot tell whether anything has changed. Its first query has not
+  ///   succeeded in time, or it has lost touch with the group.
+  /// - overloaded: The watches of this group, or of all groups, take too much memory here.
   /// - Those of query().
   template <class Done = detail::Wait>
   [[nodiscard]] auto watch(Bytes question,
@@ -653,7 +658,7 @@ struct ServiceOptions {
   /// replica has applied all commands of earlier leaders. It runs on a thread of its own, and may
   /// block until the token asks it to stop. That happens when the leadership or the Service ends.
   /// A group's next call waits until it has returned. Another host may lead before this one knows
-  /// it, so propose with Replica::propose_in_term().
+  /// it, so propose with Replica::propose_in_term(). Replica::replica() gives the other groups.
   std::function<void(const Replica&, Term, std::stop_token)> while_leading = {};
 };
 
@@ -715,9 +720,6 @@ class Service : public Replica {
   /// Keeps Membership::level from rising above `level`, or ends that hold, as Node::hold_level() or
   /// Host::hold_level() does.
   void hold_level(std::optional<std::uint32_t> level);
-
-  /// Returns the calls on a host's replica of `group`, which need not exist yet.
-  [[nodiscard]] Replica replica(GroupId group) const { return {service_, group}; }
 
   /// Creates, restores or restarts a replica as Host::async_start_replica() does, and gives a
   /// Result<void>. It waits for no other host, and takes no CallLimits.
@@ -828,13 +830,14 @@ class Service : public Replica {
   /// - not_supported: The Service has no PlacementOptions.
   /// - Those of propose(), for the list of hosts. The call can then be repeated.
   [[nodiscard]] Result<void> pause_placement(bool is_paused = true, const CallLimits& limits = {});
-  /// Writes all groups and a manifest into `directory` on this host, and blocks meanwhile. Each
-  /// group has at least the commands that were acknowledged before the call, but the groups are not
-  /// saved at one instant. An earlier backup there stays valid until the new one is complete.
+  /// Writes all groups and a manifest into `directory` on this host, and blocks meanwhile. The
+  /// backup is the state of the cluster at one instant during the call, for which all writes pause
+  /// briefly. An earlier backup there stays valid until the new one is complete.
   ///
   /// Errors:
   /// - unavailable: The cluster has no groups.
-  /// - no_leader, timed_out, peer_unreachable: No replica of a group has given its state.
+  /// - no_leader, timed_out, peer_unreachable: A group has not given its state in ten attempts. The
+  ///   message says whether BackupOptions::may_be_torn may help.
   /// - already_locked: Another backup is being written into `directory`.
   /// - out_of_space, io_error: A file cannot be written.
   /// - Those of capture(), for any group.

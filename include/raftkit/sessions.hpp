@@ -186,14 +186,16 @@ class ClusterClock {
     std::uint64_t local_time = 0;
   };
   [[nodiscard]] std::uint64_t at(std::uint64_t local_time) const;
-  /// Also goes back, but not behind the state, and not if several groups share the clock.
+  /// Also goes back, but not behind the state, and not if several replicas share the clock.
   void set(std::uint64_t cluster_time);
 
   std::function<std::uint64_t()> local_time_;
   mutable std::mutex mutex_;  // guards what follows: the apply worker and the strand write it
   std::optional<Base> base_;
   std::uint64_t state_time_ = 0;
-  std::size_t groups_ = 0;
+  std::optional<GroupId> group_;  // whose time it has
+  ClusterId cluster_;
+  std::size_t replicas_ = 0;
 };
 
 /// A state machine in memory and, in front of it, the sessions of its clients: they are part of its

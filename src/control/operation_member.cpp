@@ -139,6 +139,7 @@ Operation::Outcome Operation::back_up_cluster(const std::string& path) {
   }
   BackupOptions options = file_options();
   options.may_be_stale = request_.may_be_stale;
+  options.may_be_torn = request_.may_be_torn;
   const auto listed = placement::back_up_cluster(*target_.cluster, path, options, stop_);
   if (!listed) return listed.error();
   if (*listed == placement::ListedBy::quorum)

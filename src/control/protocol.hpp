@@ -30,10 +30,11 @@ struct Request {
   bool opens_files = false;  ///< The tool answers FileCalls.
   bool may_be_stale = false;
   bool discards_data = false;
+  bool may_be_torn = false;
 
   static auto fields(auto& self) {
-    auto& [words, group, json, confirmed, origin, shown, files, stale, discards] = self;
-    return std::tie(words, group, json, confirmed, origin, shown, files, stale, discards);
+    auto& [words, group, json, confirmed, origin, shown, files, stale, discards, torn] = self;
+    return std::tie(words, group, json, confirmed, origin, shown, files, stale, discards, torn);
   }
 };
 

@@ -34,6 +34,8 @@ member's user or as root. The default command is status.
   --discard-data      Let erase or restore give up a quorum, or the newest data.
   --stale             Let backup save what this member has, although it reaches no quorum. The
                       backup of a whole cluster still needs a quorum in every group.
+  --torn              Let backup save each group of a cluster at its own instant. The backup may
+                      then have a command without its cause in another group.
   --json              Print one line of JSON.
   --timeout TIME      Give up after this time, such as 90 or 5m; 0 means never. A change may still
                       take effect. Default: 30s for showing the cluster, and otherwise never.
@@ -63,6 +65,7 @@ bool* flag_of(Arguments& given, std::string_view option) {
   if (option == "-y" || option == "--yes") return &given.request.is_confirmed;
   if (option == "--json") return &given.request.is_json;
   if (option == "--stale") return &given.request.may_be_stale;
+  if (option == "--torn") return &given.request.may_be_torn;
   return option == "--discard-data" ? &given.request.discards_data : nullptr;
 }
 

@@ -12,6 +12,10 @@ namespace raftkit::driver {
 void Driver::dispatch(std::vector<Entry>& entries) {
   auto first = entries.begin();
   for (auto at = first; at != entries.end(); ++at) {
+    if (cuts_.lie_before(at->id.index)) {
+      if (!dispatch_batch({std::exchange(first, at), at})) return;
+      cuts_.pass(at->id.index);
+    }
     const auto note = at->type == EntryType::member_update ? DigestNote::of(*at) : std::nullopt;
     if (!note) {
       comparisons_.on_other_entry();

@@ -288,8 +288,8 @@ void Driver::receive(Envelope envelope, StoreId store) {
   const bool declines = life_.is_stopping() || handover_.declines_to_lead();
   if (std::holds_alternative<TimeoutNow>(envelope.message) && declines) return;
   if (!membership_requests_.is_empty()) membership_requests_.note_progress(envelope);
-  if (auto* request = std::get_if<ProposeRequest>(&envelope.message)) {
-    on_forwarded(envelope, *request);
+  if (std::holds_alternative<ProposeRequest>(envelope.message)) {
+    if (!cuts_.maybe_keep(envelope)) on_forwarded(envelope);
   } else if (const auto* response = std::get_if<ProposeResponse>(&envelope.message)) {
     proposals_.on_response(*response);
   } else {
@@ -324,7 +324,8 @@ bool Driver::withholds(const Envelope& envelope) {
          ((lease_.is_used() && promise_.binds(now_)) || promise_.is_inherited(ports_));
 }
 
-void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
+void Driver::on_forwarded(Envelope& envelope) {
+  auto& request = std::get<ProposeRequest>(envelope.message);
   if (!proposals_.is_new(envelope.from, request.tag)) return;
   ProposeResponse response{request.tag, std::nullopt};
   const bool may_be_commands = takes_commands() && !is_leaving(envelope.from);
@@ -351,7 +352,7 @@ void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
 /// their results.
 bool Driver::may_submit() const {
   if (life_.is_about_to_end(now_) || failover_.follows_departed_leader()) return false;
-  if (leads()) return !awaits_time();
+  if (leads()) return !awaits_time() && !cuts_.hold_proposals();
   return has_been_member() ? !is_leaving(options_.self.id)
                            : !proposals_.has_commands_under_way(true);
 }
@@ -480,6 +481,10 @@ void Driver::fail(Error error) {
 void Driver::flush() {
   if (!life_.is_started() || life_.has_ended()) return;
   settle_strangers();
+  if (cuts_.has_kept() && !cuts_.hold_proposals() && !life_.is_over()) {
+    for (Envelope& each : cuts_.take_kept())
+      on_forwarded(each);
+  }
   while (!life_.failure()) {
     publication_.flush();
     if (is_log_full()) proposals_.refuse_queued(Errc::out_of_space);
@@ -619,7 +624,7 @@ bool Driver::has_callers() const {
 }
 
 bool Driver::is_idle() const {
-  const bool has_work = !writes_.is_idle() || !outgoing_.is_empty() ||
+  const bool has_work = !writes_.is_idle() || !outgoing_.is_empty() || cuts_.has_kept() ||
                         applied_ < dispatched_.last.index || retention_.is_busy() ||
                         snapshot_sends_.is_busy() || reports_.owes_leader_a_report();
   const bool has_timers = !failover_.is_idle() || handover_.is_stalled() || repairs_.is_damaged() ||

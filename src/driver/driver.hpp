@@ -35,6 +35,7 @@
 #include "driver/reports/payload_limits.hpp"
 #include "driver/reports/report_exchange.hpp"
 #include "driver/requests/applied_waits.hpp"
+#include "driver/requests/cuts.hpp"
 #include "driver/requests/membership_requests.hpp"
 #include "driver/requests/membership_upkeep.hpp"
 #include "driver/requests/publication.hpp"
@@ -142,6 +143,7 @@ class Driver final : public DriverState,
   // --- the parts that take requests of their own
 
   [[nodiscard]] MembershipRequests& membership_requests() { return membership_requests_; }
+  [[nodiscard]] Cuts& cuts() { return cuts_; }
   [[nodiscard]] ReplicaMoves& moves() { return moves_; }
   [[nodiscard]] Publication& publication() { return publication_; }
   [[nodiscard]] const Publication& publication() const { return publication_; }
@@ -248,7 +250,7 @@ class Driver final : public DriverState,
   bool step(Envelope&& envelope);
   /// Returns whether the message is not for the core, because of a promise or a blocked leader.
   [[nodiscard]] bool withholds(const Envelope& envelope);
-  void on_forwarded(const Envelope& envelope, ProposeRequest& request);
+  void on_forwarded(Envelope& envelope);
   /// For the reads that come next. A process that was stopped meanwhile finds its lease over.
   void check_lease() {
     if (!lease_.is_used()) return;
@@ -345,6 +347,7 @@ class Driver final : public DriverState,
                            {node_, contacts_, proposals_, membership_requests_, reports_, ports_}};
   ReplicaMoves moves_{*this, membership_requests_, reports_, *this};
   AppliedWaits applied_waits_{options_.max_pending_reads};
+  Cuts cuts_;
   bool lacks_lineage_;
   const bool was_published_;  // as in Recovered
 

@@ -46,11 +46,18 @@ Result<std::string> hash_of_file(storage::Disk& disk, const std::string& path) {
   return digits;
 }
 
-/// The state of a group, from any of its replicas.
+/// The state of a group from a cut, or with an empty part from any of its replicas.
 class FetchedState final : public SnapshotSource {
  public:
-  FetchedState(Placement& cluster, GroupId group, std::stop_token stop)
-      : cluster_(cluster), group_(group), stop_(std::move(stop)) {
+  FetchedState(Placement& cluster,
+               GroupId group,
+               const ClusterCut::Part& part,
+               std::stop_token stop)
+      : cluster_(cluster),
+        group_(group),
+        stop_(std::move(stop)),
+        host_(part.host),
+        piece_(StatePiece{part.stream, {}}) {
     fetch();
   }
 
@@ -90,24 +97,9 @@ class FetchedState final : public SnapshotSource {
   std::stop_token stop_;
   NodeId host_;
   SnapshotMeta meta_;
-  Result<StatePiece> piece_ = StatePiece();
+  Result<StatePiece> piece_;
   std::size_t offset_ = 0;
 };
-
-Result<BackupInfo> back_up_group(Placement& cluster,
-                                 GroupId group,
-                                 const std::string& path,
-                                 const BackupOptions& options,
-                                 const std::stop_token& stop) {
-  constexpr int most_attempts = 15;
-  for (int attempt = 1;; ++attempt) {
-    FetchedState state(cluster, group, stop);
-    auto written = write_backup(state, path, options);
-    if (written || !state.may_retry() || attempt == most_attempts) return written;
-    // The group may be electing a leader.
-    if (!detail::sleep_unless(stop, attempt * std::chrono::milliseconds(100))) return Errc::stopped;
-  }
-}
 
 /// Removes the groups' files that the manifest on disk does not name.
 void tidy_up(storage::Disk& disk, const std::string& directory) {
@@ -129,40 +121,141 @@ void tidy_up(storage::Disk& disk, const std::string& directory) {
   }
 }
 
-Result<void> write_groups(Placement& cluster,
-                          const std::string& directory,
-                          const BackupOptions& options,
-                          const std::stop_token& stop) {
-  storage::Disk& disk = *options.disk;
-  const std::string unnamed = directory + "/unfinished";
-  std::uint64_t earlier_bytes = 0;
-  const BackupOptions counting{&disk, [&](const BackupProgress& own) {
-                                 if (options.progress)
-                                   options.progress({earlier_bytes + own.done_bytes});
-                               }};
-  const ClusterStatus status = cluster.status();
-  Manifest manifest{
-      {}, {status.removed_groups.begin(), status.removed_groups.end()}, cluster.list()->range};
-  const auto now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::seconds(1);
-  manifest.taken = {static_cast<std::uint64_t>(now), cluster.engine().options().identity.cluster};
-  for (const GroupId group : status.groups) {
-    const auto written = back_up_group(cluster, group, unnamed, counting, stop);
-    const auto hash = written ? hash_of_file(disk, unnamed) : written.error();
-    if (!hash)
-      return Error(
-          hash.error().code(),
-          "the backup of group " + std::to_string(group.value) + ": " + hash.error().message());
-    earlier_bytes += written->content_bytes;
-    manifest.hashes[group] = *hash;
-    if (auto renamed = disk.rename(unnamed, directory + manifest.file_of(group)); !renamed)
-      return renamed;
+/// Returns the manifest for the list's groups, without their hashes.
+Manifest manifest_of(const HostList& list) {
+  Manifest manifest{{}, {}, list.range};
+  for (const auto& [id, group] : list.groups) {
+    if (group.stage == Stage::removed) manifest.removed.insert(id);
+    if (group.stage != Stage::removed && id != kHostListGroup) manifest.hashes.try_emplace(id);
   }
-  if (manifest.hashes.empty()) return Error(Errc::unavailable, "the cluster has no groups");
-  if (auto synced = disk.sync_directory(directory); !synced) return synced;
-  const std::string text = manifest.text();
-  return storage::write_file_atomically(
-      disk, directory + kManifestName, std::as_bytes(std::span(text)));
+  return manifest;
 }
+
+/// One call of back_up_cluster(). Its methods block.
+class ClusterBackup {
+ public:
+  ClusterBackup(Placement& cluster,
+                std::string directory,
+                BackupOptions options,
+                std::stop_token stop)
+      : cluster_(cluster),
+        directory_(std::move(directory)),
+        options_(std::move(options)),
+        stop_(std::move(stop)) {}
+
+  Result<ListedBy> run() {
+    auto done = read_list();
+    if (done) done = disk_.create_directories(directory_);
+    const auto lock = done ? disk_.lock(directory_ + "/lock") : done.error();
+    if (!lock) return lock.error();
+    done = options_.may_be_torn ? attempt() : repeat([this] { return attempt(); });
+    if (done) return listed_by_;
+    if (options_.may_be_torn || !may_retry_) return std::move(done).error();
+    return Error(done.error().code(),
+                 "the groups could not be saved at one instant (" + done.error().message() +
+                     "). Try again, or add --torn or set BackupOptions::may_be_torn to save each "
+                     "group at its own instant");
+  }
+
+ private:
+  /// An older list could lack a group.
+  Result<void> read_list() {
+    if (listed_by_ == ListedBy::this_host) return {};
+    const detail::Awaited<void> listed;
+    cluster_.change({}, {listed, cluster_.executor()});
+    if (listed.wait(stop_, 10 * cluster_.election_timeout())) return {};
+    if (stop_.stop_requested()) return Errc::stopped;
+    listed_by_ = ListedBy::this_host;
+    if (options_.may_be_stale) return {};
+    return Error(Errc::no_leader,
+                 "the list of hosts has no quorum, so the backup could lack a group: add --stale, "
+                 "or set BackupOptions::may_be_stale, to go on without");
+  }
+
+  /// A group may be electing a leader. The pauses add up to eleven election timeouts.
+  Result<void> repeat(const std::function<Result<void>()>& step) {
+    constexpr int most_attempts = 10;
+    for (int attempts = 1;; ++attempts) {
+      may_retry_ = false;
+      auto done = step();
+      if (done || !may_retry_ || attempts == most_attempts) return done;
+      may_retry_ = detail::sleep_unless(stop_, attempts * cluster_.election_timeout() / 4);
+      if (!may_retry_) return Errc::stopped;
+    }
+  }
+
+  Result<void> attempt() {
+    Manifest manifest = manifest_of(*cluster_.list());
+    if (manifest.hashes.empty()) return Error(Errc::unavailable, "the cluster has no groups");
+    const auto cut = options_.may_be_torn ? ClusterCutPtr() : take_cut(manifest);
+    if (!cut) return cut.error();
+    auto done = write(manifest, cut->get());
+    tidy_up(disk_, directory_);
+    return done;
+  }
+
+  Result<ClusterCutPtr> take_cut(const Manifest& before) {
+    std::set<GroupId> groups;
+    for (const auto& [group, hash] : before.hashes)
+      groups.insert(group);
+    const detail::Awaited<ClusterCutPtr> taken;
+    cluster_.cut(std::move(groups), {taken, cluster_.executor()});
+    auto cut = taken.wait(stop_);
+    may_retry_ = !cut && cut.error() != Errc::stopped;
+    // The next attempt needs the newer list too.
+    if (auto listed = may_retry_ || cut ? read_list() : Result<void>(); !listed) {
+      may_retry_ = false;
+      return std::move(listed).error();
+    }
+    if (!cut || manifest_of(*cluster_.list()).text() == before.text()) return cut;
+    may_retry_ = true;
+    return Error(Errc::unavailable, "a group was added or removed meanwhile");
+  }
+
+  Result<void> write(Manifest& manifest, const ClusterCut* cut) {
+    const auto now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::seconds(1);
+    manifest.taken = {static_cast<std::uint64_t>(now),
+                      cluster_.engine().options().identity.cluster};
+    for (const auto& each : manifest.hashes) {
+      const GroupId group = each.first;
+      const auto written = cut != nullptr
+                               ? write_group(manifest, group, cut->parts.at(group))
+                               : repeat([&] { return write_group(manifest, group, {}); });
+      if (!written)
+        return Error(written.error().code(),
+                     "the backup of group " + std::to_string(group.value) + ": " +
+                         written.error().message());
+    }
+    if (auto synced = disk_.sync_directory(directory_); !synced) return synced;
+    const std::string text = manifest.text();
+    return storage::write_file_atomically(
+        disk_, directory_ + kManifestName, std::as_bytes(std::span(text)));
+  }
+
+  Result<void> write_group(Manifest& manifest, GroupId group, const ClusterCut::Part& part) {
+    const std::string unnamed = directory_ + "/unfinished";
+    const auto count = [this](const BackupProgress& own) {
+      if (options_.progress) options_.progress({earlier_bytes_ + own.done_bytes});
+    };
+    FetchedState state(cluster_, group, part, stop_);
+    const auto written = write_backup(state, unnamed, {&disk_, count});
+    may_retry_ = state.may_retry();
+    const auto hash = written ? hash_of_file(disk_, unnamed) : written.error();
+    if (!hash) return hash.error();
+    earlier_bytes_ += written->content_bytes;
+    manifest.hashes.at(group) = *hash;
+    return disk_.rename(unnamed, directory_ + manifest.file_of(group));
+  }
+
+  Placement& cluster_;
+  const std::string directory_;
+  const BackupOptions options_;
+  const std::stop_token stop_;
+  storage::Disk& disk_ = options_.disk == nullptr ? storage::posix_disk() : *options_.disk;
+  ListedBy listed_by_ = ListedBy::quorum;
+  std::uint64_t earlier_bytes_ = 0;
+  bool may_retry_ = false;  // after the last error
+};
 
 }  // namespace
 
@@ -230,26 +323,11 @@ Result<ListedBy> back_up_cluster(Placement& cluster,
                                  const std::string& directory,
                                  const BackupOptions& options,
                                  const std::stop_token& stop) {
-  storage::Disk& disk = options.disk == nullptr ? storage::posix_disk() : *options.disk;
-  // An older list could lack a group.
-  const detail::Awaited<void> listed;
-  cluster.change({}, {listed, cluster.executor()});
-  const bool is_confirmed = listed.wait(stop, 10 * cluster.election_timeout()).has_value();
-  if (stop.stop_requested()) return Errc::stopped;
-  if (!is_confirmed && !options.may_be_stale)
-    return Error(Errc::no_leader,
-                 "the list of hosts has no quorum, so the backup could lack a group: add --stale, "
-                 "or set BackupOptions::may_be_stale, to go on without");
-  auto done = disk.create_directories(directory);
-  const auto lock = done ? disk.lock(directory + "/lock") : done.error();
-  if (!lock) return lock.error();
-  done = write_groups(cluster, directory, {&disk, options.progress}, stop);
-  tidy_up(disk, directory);
-  if (!done) return std::move(done).error();
-  if (!options.may_be_stale) cluster.engine().note_backup();
-  if (is_confirmed) return ListedBy::quorum;
-  cluster.log().log(LogLevel::warn, "backup_list_unconfirmed", kUnconfirmedList);
-  return ListedBy::this_host;
+  auto listed = ClusterBackup(cluster, directory, options, stop).run();
+  if (listed && !options.may_be_stale) cluster.engine().note_backup();
+  if (listed && *listed == ListedBy::this_host)
+    cluster.log().log(LogLevel::warn, "backup_list_unconfirmed", kUnconfirmedList);
+  return listed;
 }
 
 }  // namespace raftkit::placement

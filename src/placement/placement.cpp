@@ -72,6 +72,7 @@ void Placement::start() {
   local_.serve();
   watches_.serve();
   streams_.serve();
+  kept_cuts_.serve();
   site_.requests().serve(
       Topic::poll, [this](NodeId, const Bytes& request, Reply reply) { reply(on_poll(request)); });
   site_.requests().serve(Topic::host_list, [this](NodeId, const Bytes& request, Reply reply) {
@@ -133,6 +134,8 @@ void Placement::tick() {
   local_.tick();
   router_.tick();
   watches_.tick();
+  ordered_cuts_.tick();
+  kept_cuts_.tick();
   streams_.tick();
   const auto group = site_.is_stopping() ? nullptr : site_.running(kHostListGroup);
   if (group == nullptr || !group->replica().driver().leads()) {
@@ -235,12 +238,9 @@ void Placement::forward(GroupId group,
       });
 }
 
-void Placement::watch(
-    GroupId group, Bytes question, Bytes known, Router::QueryLimits limits, Router::Answer done) {
-  ParkRequest request{0, group, std::move(question), std::move(known)};
-  site_.in_strand([this, request = std::move(request), limits, done = std::move(done)]() mutable {
-    watches_.add(std::move(request), limits, std::move(done));
-  });
+void Placement::watch(runtime::WatchCall call, Router::QueryLimits limits) {
+  site_.in_strand(
+      [this, call = std::move(call), limits]() mutable { watches_.add(std::move(call), limits); });
 }
 
 void Placement::change(const ListChange& change, detail::Completion<Result<void>> done) {
@@ -265,6 +265,12 @@ void Placement::change(const ListChange& change, detail::Completion<Result<void>
   auto committed = site_.back_in_strand<error_code, ProposeResult>(std::move(fetch_list));
   command.empty() ? committed({}, {})
                   : propose(kHostListGroup, command, options, std::move(committed));
+}
+
+void Placement::cut(std::set<GroupId> groups, CutOrders::Done done) {
+  site_.in_strand([this, groups = std::move(groups), done = std::move(done)]() mutable {
+    ordered_cuts_.order(std::move(groups), std::move(done));
+  });
 }
 
 /// The first piece may take long, because the state machine verifies its files for it.
@@ -397,6 +403,8 @@ bool Placement::stop() {
     stop_deadline_ = site_.now() + timeouts_for_answers * site_.timeout_ticks();
   coordinator_.reset();
   watches_.close();
+  ordered_cuts_.tick();
+  kept_cuts_.tick();
   streams_.tick();
   if (router_.has_calls() && site_.now() < stop_deadline_) return false;
   router_.close();

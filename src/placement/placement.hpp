@@ -6,6 +6,7 @@
 
 #include "placement/agent.hpp"
 #include "placement/coordinator.hpp"
+#include "placement/cut_orders.hpp"
 #include "placement/founding.hpp"
 #include "placement/router.hpp"
 #include "placement/state_streams.hpp"
@@ -41,10 +42,11 @@ class Placement final : public runtime::HostLayer {
                std::chrono::milliseconds retry_for,
                runtime::SessionRoute::Done done);
   void query(GroupId group, Bytes query, Router::QueryLimits limits, Router::Answer done);
-  void watch(
-      GroupId group, Bytes question, Bytes known, Router::QueryLimits limits, Router::Answer done);
+  void watch(runtime::WatchCall call, Router::QueryLimits limits);
   /// Commits the change, and completes when this host knows the new list.
   void change(const ListChange& change, detail::Completion<Result<void>> done);
+  /// Tries once to cut these groups at one instant. fetch() gives their states.
+  void cut(std::set<GroupId> groups, CutOrders::Done done);
   /// Asks `host` for a piece, or any replica if that is 0. `done` gets the host that was asked.
   void fetch(NodeId host,
              StateRequest request,
@@ -93,6 +95,8 @@ class Placement final : public runtime::HostLayer {
   Router router_{site_, local_};
   Watches watches_{site_, local_, router_};
   StateStreams streams_{site_, local_};
+  CutKeeper kept_cuts_{site_, local_, streams_};
+  CutOrders ordered_cuts_{site_};
   Sweeper sweeper_{site_, disk_};
   std::shared_ptr<Coordinator> coordinator_;
   std::optional<std::uint64_t> polled_at_;

@@ -1,10 +1,8 @@
 #include "placement/router.hpp"
 
 #include <algorithm>
-#include <mutex>
 
 #include "base/records.hpp"
-#include "hub/memory.hpp"
 #include "placement/spread.hpp"
 #include "sessions/encoding.hpp"
 
@@ -48,37 +46,10 @@ class Router::Route final : public SessionRoute {
   GroupId group_;
 };
 
-/// The memory of the calls, which is shared out as that of the host's replicas is. So a group
-/// without a quorum leaves room for the others. Thread-safe.
-class Router::Budget {
- public:
-  explicit Budget(std::size_t limit) : memory_(limit) {}
-
-  [[nodiscard]] bool take(GroupId group, std::size_t bytes) {
-    const std::lock_guard lock(mutex_);
-    std::size_t& held = held_[group];
-    if (memory_.refuses(held)) return false;
-    memory_.update(held, held + bytes);
-    return true;
-  }
-  void give_back(GroupId group, std::size_t bytes) {
-    const std::lock_guard lock(mutex_);
-    std::size_t& held = held_.at(group);
-    memory_.update(held, held - bytes);
-  }
-  [[nodiscard]] bool is_used() {
-    const std::lock_guard lock(mutex_);
-    return memory_.total() > 0;
-  }
-
- private:
-  std::mutex mutex_;  // guards what follows; a call's bytes may be released on any thread
-  hub::Memory memory_;
-  std::map<GroupId, std::size_t> held_;
-};
-
 Router::Router(Site& site, LocalCalls& local)
-    : site_(site), local_(local), budget_(std::make_shared<Budget>(site.max_held_bytes())) {}
+    : site_(site),
+      local_(local),
+      budget_(std::make_shared<runtime::MemoryShares>(site.max_held_bytes())) {}
 
 // --- choosing a host
 

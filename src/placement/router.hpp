@@ -7,6 +7,7 @@
 
 #include "placement/local_calls.hpp"
 #include "placement/way.hpp"
+#include "runtime/memory_shares.hpp"
 #include "runtime/session_commands.hpp"
 
 namespace raftkit::placement {
@@ -54,7 +55,6 @@ class Router {
 
  private:
   class Route;
-  class Budget;
 
   /// Returns `bytes`, which count against the router's memory for as long as they exist.
   [[nodiscard]] Result<Bytes> admit(GroupId group, const Bytes& bytes);
@@ -84,7 +84,7 @@ class Router {
   std::map<GroupId, Way> ways_;
   std::map<GroupId, std::shared_ptr<runtime::SessionCommands>> sessions_;
   std::multimap<std::uint64_t, base::UniqueFunction<void()>> timers_;
-  std::shared_ptr<Budget> budget_;
+  std::shared_ptr<runtime::MemoryShares> budget_;
   // admit() is the only bound.
   std::shared_ptr<runtime::WaitingRoom> room_ =
       std::make_shared<runtime::WaitingRoom>(std::numeric_limits<std::size_t>::max());

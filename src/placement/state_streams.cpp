@@ -12,27 +12,67 @@ void StateStreams::serve() {
     const auto found = streams_.find(request->stream);
     if (found == streams_.end() || found->second.reply) return reply(Errc::not_found);
     found->second.reply = std::move(reply);
-    ++jobs_;
-    read(found->first, found->second);
+    answer(found->first);
   });
 }
 
 void StateStreams::open(GroupId id, Reply reply) {
-  constexpr std::size_t most_streams = 8;
+  constexpr std::ptrdiff_t most_streams = 8;
   const auto group = local_.usable({id});
   const auto node = site_.borrow(id);
   if (group == nullptr || node == nullptr) return reply(Errc::no_leader);
-  if (streams_.size() >= most_streams) return reply(Errc::overloaded);
+  const auto is_opened = [](const auto& each) { return !each.second.cut; };
+  if (std::ranges::count_if(streams_, is_opened) >= most_streams) return reply(Errc::overloaded);
   const std::uint64_t number = site_.draw_number() | 1U;
   streams_[number] = {.group = id, .node = node, .reply = std::move(reply)};
+  group->capture_current(begin_capture(number));
+}
+
+std::uint64_t StateStreams::reserve(GroupId group, const std::shared_ptr<driver::Cut>& cut) {
+  const std::uint64_t number = site_.draw_number() | 1U;
+  streams_[number] = {.group = group, .cut = cut, .used_at = site_.now()};
+  cut->capture = [this, number, last = cut->last] { capture_at(number, last); };
+  return number;
+}
+
+void StateStreams::capture_at(std::uint64_t id, EntryId last) {
+  if (!streams_.contains(id)) return;
+  Stream& stream = streams_.at(id);
+  const auto group = site_.find(stream.group);
+  stream.node = site_.borrow(stream.group);
+  if (group == nullptr || stream.node == nullptr) return begin_capture(id)(Errc::stopped, nullptr);
+  group->capture_at(last, begin_capture(id));
+}
+
+StateStreams::Captured StateStreams::begin_capture(std::uint64_t id) {
+  begin_step(streams_.at(id));
+  return site_.back_in_strand<error_code, std::unique_ptr<SnapshotSource>>(
+      [this, id](error_code failed, std::unique_ptr<SnapshotSource> source) {
+        if (site_.is_finished()) return;
+        --jobs_;
+        Stream& stream = streams_.at(id);
+        stream.is_busy = false;
+        stream.source = std::move(source);
+        if (failed) {
+          stream.failure = Error(failed);
+          stream.node.reset();
+        }
+        answer(id);
+      });
+}
+
+void StateStreams::begin_step(Stream& stream) {
   ++jobs_;
-  const auto captured = [this, number](error_code failed, std::unique_ptr<SnapshotSource> source) {
-    if (failed || site_.is_finished()) return end_step(number, Error(failed));
-    streams_.at(number).source = std::move(source);
-    read(number, streams_.at(number));
-  };
-  group->capture_current(
-      site_.back_in_strand<error_code, std::unique_ptr<SnapshotSource>>(captured));
+  stream.is_busy = true;
+}
+
+void StateStreams::answer(std::uint64_t id) {
+  Stream& stream = streams_.at(id);
+  if (stream.is_busy || !stream.reply) return;
+  const auto cut = stream.cut ? stream.cut->lock() : nullptr;
+  if (cut != nullptr && cut->capture) return cut->capture();
+  begin_step(stream);
+  stream.source == nullptr ? end_step(id, stream.failure) : read(id, stream);
 }
 
 void StateStreams::read(std::uint64_t id, Stream& stream) {
@@ -55,20 +95,30 @@ void StateStreams::end_step(std::uint64_t id, const Result<StatePiece>& piece) {
   --jobs_;
   Stream& stream = streams_.at(id);
   stream.used_at = site_.now();
+  stream.is_busy = false;
   Reply reply = std::move(stream.reply);
   if (stream.source == nullptr) streams_.erase(id);
   piece ? reply(base::encode_record(*piece)) : reply(piece.error());
 }
 
+/// A replica that has stopped cannot be erased or started while a stream holds it. That does no
+/// harm to one that has moved away, and without it a backup could not outlast a long rebalancing.
+bool StateStreams::is_left(Stream& stream) const {
+  if (site_.is_stopping() || (stream.cut && stream.cut->expired())) return true;
+  const bool runs = site_.find(stream.group) != nullptr;
+  const auto has_moved = [&] {
+    const auto listed = site_.list().groups.find(stream.group);
+    return listed != site_.list().groups.end() &&
+           std::ranges::count(listed->second.hosts, site_.id()) == 0;
+  };
+  if (stream.cut && (runs || has_moved())) stream.used_at = site_.now();
+  return site_.now() >= stream.used_at + (runs ? 60 : 10) * site_.timeout_ticks();
+}
+
 void StateStreams::tick() {
   for (auto& [id, stream] : streams_) {
-    // A replica that has stopped cannot be erased or started while a stream holds it.
-    const std::uint64_t timeouts = site_.find(stream.group) == nullptr ? 10 : 60;
-    if (stream.reply ||
-        (!site_.is_stopping() && site_.now() < stream.used_at + timeouts * site_.timeout_ticks()))
-      continue;
-    stream.reply = [](const Result<Bytes>&) {};
-    ++jobs_;
+    if (stream.is_busy || !is_left(stream)) continue;
+    begin_step(stream);
     site_.in_background([this, number = id, &source = stream.source] {
       source.reset();
       site_.in_strand([this, number] { end_step(number, Errc::stopped); });

@@ -30,6 +30,8 @@ class StateStreams {
   StateStreams(Site& site, LocalCalls& local) : site_(site), local_(local) {}
 
   void serve();
+  /// Returns the number of a stream with the state at the cut, which ends with the cut.
+  [[nodiscard]] std::uint64_t reserve(GroupId group, const std::shared_ptr<driver::Cut>& cut);
   /// Drops the streams that their readers have left, or all if the host is stopping.
   void tick();
   [[nodiscard]] bool is_reading() const { return jobs_ > 0; }
@@ -37,15 +39,24 @@ class StateStreams {
 
  private:
   using Reply = runtime::HostRequests::Reply;
+  using Captured = detail::Completion<error_code, std::unique_ptr<SnapshotSource>>;
   struct Stream {
     GroupId group;
-    std::shared_ptr<Node> node;  // keeps the state machine
+    std::optional<std::weak_ptr<driver::Cut>> cut = {};
+    std::shared_ptr<Node> node = {};  // keeps the state machine
     std::unique_ptr<SnapshotSource> source = {};
+    Error failure = Errc::not_found;  // why it has no source
     std::uint64_t used_at = 0;
-    Reply reply = {};  // while a piece is being read
+    Reply reply = {};      // while a piece is wanted
+    bool is_busy = false;  // Only a job may touch `source`.
   };
 
   void open(GroupId id, Reply reply);
+  void capture_at(std::uint64_t id, EntryId last);
+  [[nodiscard]] Captured begin_capture(std::uint64_t id);
+  void begin_step(Stream& stream);
+  void answer(std::uint64_t id);
+  [[nodiscard]] bool is_left(Stream& stream) const;
   void read(std::uint64_t id, Stream& stream);
   void end_step(std::uint64_t id, const Result<StatePiece>& piece);
 

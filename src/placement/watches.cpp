@@ -16,77 +16,63 @@ constexpr std::uint64_t kParkedTimeouts = 60;
 
 // --- the caller's host
 
-void Watches::add(ParkRequest request, const Router::QueryLimits& limits, Router::Answer done) {
-  if (site_.is_stopping()) return done(Errc::stopped);
-  auto place = site_.watch_budget().take_place(request.question, request.known);
-  if (place == nullptr) return done(Errc::overloaded);
-  const std::uint64_t id = request.id = site_.draw_number();
-  watches_.emplace(id, Watch{std::move(request), limits, std::move(done), std::move(place)});
-  query(id);
+void Watches::add(runtime::WatchCall call, const Router::QueryLimits& limits) {
+  if (site_.is_stopping()) return call.done(Errc::stopped);
+  limits_ = limits;
+  callers_.add(std::move(call), site_.watch_budget());
 }
 
-void Watches::query(std::uint64_t id) {
-  const auto found = watches_.find(id);
-  if (found == watches_.end()) return;
-  const Watch& watch = found->second;
-  router_.query(watch.request.group,
-                watch.request.question,
-                watch.limits,
-                site_.back_in_strand<Result<Bytes>>(
-                    [this, id](Result<Bytes> answer) { on_answer(id, std::move(answer)); }));
+void Watches::query(const WatchPtr& watch) {
+  router_.query(watch->group,
+                watch->question,
+                limits_,
+                site_.back_in_strand<Result<Bytes>>([this, watch](const Result<Bytes>& answer) {
+                  callers_.on_answer(watch, answer);
+                }));
 }
 
 /// A replica that is behind gives a hint at once, again and again. The pause keeps that cheap.
-void Watches::on_answer(std::uint64_t id, Result<Bytes> answer) {
-  const auto found = watches_.find(id);
-  if (found == watches_.end()) return;
-  if (!answer || *answer != found->second.request.known)
-    return watches_.extract(found).mapped().done(std::move(answer));
-  if (found->second.parked_on == NodeId{0}) return park(id);
-  router_.after(0, [this, id] { park(id); });
+void Watches::park(const WatchPtr& watch) {
+  if (watch->request != 0) return router_.after(0, [this, watch] { send(watch); });
+  watch->request = site_.draw_number() | 1U;
+  send(watch);
 }
 
-void Watches::park(std::uint64_t id) {
-  const auto found = watches_.find(id);
-  if (found == watches_.end()) return;
-  Watch& watch = found->second;
-  watch.parked_on = router_.pick(watch.request.group);
+void Watches::send(const WatchPtr& watch) {
+  if (watch->has_ended()) return;
+  watch->parked_on = router_.pick(watch->group);
+  own_place_ = watch->place;
+  site_.requests().ask(
+      watch->parked_on,
+      runtime::Topic::watch,
+      base::encode_record(ParkRequest{watch->request, watch->group, watch->question, watch->known}),
+      (kParkedTimeouts + 4) * site_.timeout_ticks(),
+      [this, watch](const Result<Bytes>& reply) { on_hint(watch, reply); });
+  own_place_.reset();
+}
+
+void Watches::on_hint(const WatchPtr& watch, const Result<Bytes>& reply) {
+  const auto outcome = base::decode_record<Outcome>(reply);
+  if (outcome && outcome->error == Errc{}) return callers_.on_hint(watch);
+  if (outcome && outcome->error == Errc::timed_out) return send(watch);
+  if (outcome && outcome->error == Errc::overloaded) return callers_.end(watch, Errc::overloaded);
+  watch->parked_on = {};
+  router_.after(site_.timeout_ticks() / 2, [this, watch] { callers_.on_hint(watch); });
+}
+
+void Watches::withdraw(const Watch& watch) {
   site_.requests().ask(watch.parked_on,
                        runtime::Topic::watch,
-                       base::encode_record(watch.request),
-                       (kParkedTimeouts + 4) * site_.timeout_ticks(),
-                       [this, id](const Result<Bytes>& reply) { on_hint(id, reply); });
-}
-
-void Watches::on_hint(std::uint64_t id, const Result<Bytes>& reply) {
-  const auto outcome = base::decode_record<Outcome>(reply);
-  if (outcome && outcome->error == Errc{}) return query(id);
-  if (outcome && outcome->error == Errc::timed_out) return park(id);
-  if (outcome && outcome->error == Errc::overloaded) return on_answer(id, Errc::overloaded);
-  router_.after(site_.timeout_ticks() / 2, [this, id] { query(id); });
+                       base::encode_record(ParkRequest{.id = watch.request, .is_cancelled = true}),
+                       site_.timeout_ticks(),
+                       {});
 }
 
 void Watches::tick() {
   review_replicas();
   if (site_.now() % site_.timeout_ticks() != 0) return;
   std::erase_if(parked_, [](const auto& each) { return each.second.expired(); });
-  std::vector<std::uint64_t> left;
-  for (const auto& [id, watch] : watches_) {
-    if (const detail::CallPtr call = watch.done.call(); call != nullptr && call->has_ended())
-      left.push_back(id);
-  }
-  for (const std::uint64_t id : left) {
-    site_.requests().ask(watches_.extract(id).mapped().parked_on,
-                         runtime::Topic::watch,
-                         base::encode_record(ParkRequest{.id = id, .is_cancelled = true}),
-                         site_.timeout_ticks(),
-                         {});
-  }
-}
-
-void Watches::close() {
-  for (auto& [id, watch] : std::exchange(watches_, {}))
-    watch.done(Errc::stopped);
+  callers_.review();
 }
 
 // --- the replica's host
@@ -128,10 +114,10 @@ void Watches::take(NodeId from, const ParkRequest& request, runtime::HostRequest
   parked_[{from, request.id}] = call;
   watched_.insert(request.group);
   // A watch of this host has its place already.
-  const auto own = from == site_.id() ? watches_.find(request.id) : watches_.end();
-  auto place = own != watches_.end()
-                   ? own->second.place
-                   : site_.watch_budget().take_place(request.question, request.known);
+  auto place = from == site_.id()
+                   ? own_place_
+                   : site_.watch_budget().take_place(
+                         request.group, request.question.size() + request.known.size());
   auto hint = [reply = std::move(reply)](error_code why) mutable {
     reply(base::encode_record(Outcome{why ? driver::code_of(why) : Errc{}}));
   };

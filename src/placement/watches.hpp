@@ -25,42 +25,43 @@ struct ParkRequest {
   }
 };
 
-/// A watch alternates between a routed query and a request that is parked at a replica. Only the
-/// query's answer reaches the caller, so any trouble with the parked request just leads to another
-/// query. Owner: the engine's strand.
-class Watches {
+/// It routes the queries of this host's watches, and parks their requests at any replica. Trouble
+/// with a parked request just leads to another query. Owner: the engine's strand.
+class Watches final : private runtime::SharedWatches::Port {
  public:
   Watches(Site& site, LocalCalls& local, Router& router)
       : site_(site), local_(local), router_(router) {}
 
   /// Parks the requests of all hosts from now on.
   void serve();
-  void add(ParkRequest request, const Router::QueryLimits& limits, Router::Answer done);
+  /// The limits are the same for all calls.
+  void add(runtime::WatchCall call, const Router::QueryLimits& limits);
   void tick();
   /// Ends this host's watches with `stopped`.
-  void close();
+  void close() { callers_.end_all(Errc::stopped); }
 
  private:
-  struct Watch {
-    ParkRequest request;
-    Router::QueryLimits limits;
-    Router::Answer done;
-    std::shared_ptr<void> place;
-    NodeId parked_on = {};
-  };
+  using Watch = runtime::SharedWatches::Watch;
+  using WatchPtr = runtime::SharedWatches::WatchPtr;
   class Parked;
 
-  void query(std::uint64_t id);
-  void on_answer(std::uint64_t id, Result<Bytes> answer);
-  void park(std::uint64_t id);
-  void on_hint(std::uint64_t id, const Result<Bytes>& reply);
+  void query(const WatchPtr& watch) override;
+  void park(const WatchPtr& watch) override;
+  void withdraw(const Watch& watch) override;
+  [[nodiscard]] bool is_in_touch(const Watch& watch) const override {
+    return watch.parked_on != NodeId{0};
+  }
+  void send(const WatchPtr& watch);
+  void on_hint(const WatchPtr& watch, const Result<Bytes>& reply);
   void take(NodeId from, const ParkRequest& request, runtime::HostRequests::Reply reply);
   void review_replicas();
 
   Site& site_;
   LocalCalls& local_;
   Router& router_;
-  std::map<std::uint64_t, Watch> watches_;  // of this host's callers
+  runtime::SharedWatches callers_{*this};
+  Router::QueryLimits limits_ = {};
+  std::shared_ptr<void> own_place_;  // of the watch that send() is parking
   std::map<std::pair<NodeId, std::uint64_t>, std::weak_ptr<Parked>> parked_;  // at its replicas
   std::set<GroupId> watched_;  // the replicas that have any
 };

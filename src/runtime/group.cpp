@@ -42,15 +42,15 @@ void fit_to_transport(NodeOptions& options, Engine& engine, GroupId group) {
 
 // --- starting
 
-Result<void> GroupParts::ask_state_machine() {
-  return base::no_throw(Errc::state_machine_failed, [this]() -> Result<void> {
+Result<void> GroupParts::ask_state_machine(ClusterId cluster, GroupId group) {
+  return base::no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
     kind = state_machine.kind();
     versions = state_machine.command_versions();
     digest_version = state_machine.digest_version();
     clock = state_machine.clock_of_sessions();
     if (&state_machine != &witness_state_machine()) has_sessions = clock != nullptr;
     has_parallel_queries = state_machine.answers_queries_in_parallel();
-    return {};
+    return clock == nullptr ? Result<void>() : GroupClock::claim(*clock, cluster, group);
   });
 }
 

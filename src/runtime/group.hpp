@@ -44,8 +44,9 @@ struct GroupParts {
   std::optional<bool> has_sessions = {};  ///< as in MemberSettings
   bool may_share_urls = false;            ///< as in driver::DriverOptions
 
-  /// Sets what the state machine says about itself. Errors: state_machine_failed.
-  [[nodiscard]] Result<void> ask_state_machine();
+  /// Sets what the state machine says about itself. Errors: state_machine_failed ·
+  /// invalid_argument.
+  [[nodiscard]] Result<void> ask_state_machine(ClusterId cluster, GroupId group);
   /// Asks the state machine at the first call, which may block.
   const Result<Index>& applied_index();
 };
@@ -163,6 +164,9 @@ class Group final : private hub::ReplicaPorts,
   // --- Only the strand makes these.
 
   void start();
+  /// Fails with `unavailable` unless that is the last entry that the state machine has been given.
+  void capture_at(EntryId last,
+                  detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);
   void on_peer(const PeerReport& report);
   /// Warns if the host's balancing will undo this priority.
   void check_priority(std::uint32_t priority);
@@ -218,6 +222,7 @@ class Group final : private hub::ReplicaPorts,
 
   void queue_read(const std::shared_ptr<StateRead>& read);
   void read_in_parallel(const std::shared_ptr<StateRead>& read);
+  void queue_capture(const std::shared_ptr<PendingCapture>& pending);
   /// Runs on the apply worker.
   Result<std::unique_ptr<SnapshotSource>> capture_now(const SnapshotMeta& meta);
   [[nodiscard]] Result<void> check_new_host(NodeId host) const;

@@ -172,15 +172,24 @@ void Group::queue_read(const std::shared_ptr<StateRead>& read) {
 
 void Group::capture(CaptureCompletion done) {
   if (is_witness_) return done(Errc::is_witness, nullptr);
-  ask([this, pending = std::make_shared<PendingCapture>(std::move(done))](driver::Driver& own) {
-    const auto meta = own.state_to_capture();
-    if (!meta) return pending->answer(meta.error());
-    std::erase_if(pending_captures_, [](const auto& each) { return each.expired(); });
-    if (pending_captures_.size() >= kMostPendingCaptures) return pending->answer(Errc::overloaded);
-    pending_captures_.push_back(pending);
-    apply_.look([this, pending, at = *meta](const Result<void>& state) {
-      pending->answer(state ? capture_now(at) : Error(for_callers(state.error())));
-    });
+  ask([this, pending = std::make_shared<PendingCapture>(std::move(done))](driver::Driver&) {
+    queue_capture(pending);
+  });
+}
+
+void Group::capture_at(EntryId last, CaptureCompletion done) {
+  if (replica_->driver().dispatched().last != last) return done(Errc::unavailable, nullptr);
+  queue_capture(std::make_shared<PendingCapture>(std::move(done)));
+}
+
+void Group::queue_capture(const std::shared_ptr<PendingCapture>& pending) {
+  const auto meta = replica_->driver().state_to_capture();
+  if (!meta) return pending->answer(meta.error());
+  std::erase_if(pending_captures_, [](const auto& each) { return each.expired(); });
+  if (pending_captures_.size() >= kMostPendingCaptures) return pending->answer(Errc::overloaded);
+  pending_captures_.push_back(pending);
+  apply_.look([this, pending, at = *meta](const Result<void>& state) {
+    pending->answer(state ? capture_now(at) : Error(for_callers(state.error())));
   });
 }
 

@@ -15,15 +15,28 @@ constexpr auto kLongestStep = static_cast<std::uint64_t>(sessions::kLongestTimeo
 
 }  // namespace
 
+/// A recovery or a restore may give the same group another cluster, once its replica has stopped.
+Result<void> GroupClock::claim(ClusterClock& clock, ClusterId cluster, GroupId group) {
+  const std::lock_guard lock(clock.mutex_);
+  if (clock.group_.value_or(group) != group || (clock.replicas_ > 0 && clock.cluster_ != cluster))
+    return Error(Errc::invalid_argument,
+                 "the state machine of group " + std::to_string(group.value) +
+                     " has the ClusterClock of another group, whose time would end its leases "
+                     "early: call make_cluster_clock() for each state machine");
+  clock.group_ = group;
+  clock.cluster_ = cluster;
+  return {};
+}
+
 GroupClock::GroupClock(std::shared_ptr<ClusterClock> clock, std::uint64_t seed)
     : clock_(std::move(clock)), random_(seed) {
   const std::lock_guard lock(clock_->mutex_);
-  ++clock_->groups_;
+  ++clock_->replicas_;
 }
 
 GroupClock::~GroupClock() {
   const std::lock_guard lock(clock_->mutex_);
-  --clock_->groups_;
+  --clock_->replicas_;
 }
 
 void GroupClock::anchor_at(EntryId entry) {

@@ -18,6 +18,9 @@ namespace raftkit::runtime {
 /// time. Owner: the engine's strand.
 class GroupClock final : public driver::Timekeeper {
  public:
+  /// Errors: invalid_argument, if the clock has the time of another group.
+  [[nodiscard]] static Result<void> claim(ClusterClock& clock, ClusterId cluster, GroupId group);
+
   GroupClock(std::shared_ptr<ClusterClock> clock, std::uint64_t seed);
   GroupClock(const GroupClock&) = delete;
   GroupClock(GroupClock&&) = delete;

@@ -7,7 +7,6 @@
 #include "base/no_throw.hpp"
 #include "hub/hosted_replica.hpp"
 #include "runtime/group.hpp"
-#include "runtime/session_commands.hpp"
 
 namespace raftkit::runtime {
 
@@ -21,11 +20,11 @@ constexpr std::uint64_t kTimeShare = 20;
 
 // --- the budget
 
-WatchBudget::WatchBudget() : room_(std::make_shared<WaitingRoom>(std::size_t{128} << 20)) {}
-
-std::shared_ptr<void> WatchBudget::take_place(const Bytes& question, const Bytes& known) {
-  constexpr std::size_t more_than_a_command = 512;
-  return room_->take_place(question.size() + known.size() + more_than_a_command);
+std::shared_ptr<void> WatchBudget::take_place(GroupId group, std::size_t bytes) {
+  constexpr std::size_t bytes_per_watch = 1'024;
+  bytes += bytes_per_watch;
+  if (!memory_->take(group, bytes)) return nullptr;
+  return {this, [memory = memory_, group, bytes](void*) { memory->give_back(group, bytes); }};
 }
 
 bool WatchBudget::allows_queries(std::uint64_t now) {
@@ -42,22 +41,33 @@ void WatchBudget::charge(std::uint64_t now, std::uint64_t nanoseconds) {
 
 // --- callers
 
-void GroupWatches::watch(const Bytes& question, const Bytes& known, Answer done) {
-  const auto caller = std::make_shared<Answer>(std::move(done));
-  const auto again = [this, question, known, caller](error_code failed) {
-    failed ? (*caller)(Error(failed)) : watch(question, known, std::move(*caller));
+void GroupWatches::watch(WatchCall call) {
+  group_.in_strand([this, call = std::move(call)]() mutable {
+    if (!group_.replica().driver().takes_requests()) return call.done(Errc::stopped);
+    callers_.add(std::move(call), group_.engine().watch_budget());
+    group_.engine().watch_requests(group_.id());
+  });
+}
+
+void GroupWatches::query(const SharedWatches::WatchPtr& watch) {
+  group_.query(
+      watch->question, {}, [this, self = group_.weak_from_this(), watch](Result<Bytes> answer) {
+        if (const auto group = self.lock())
+          group->in_strand(
+              [this, watch, answer = std::move(answer)] { callers_.on_answer(watch, answer); });
+      });
+}
+
+void GroupWatches::park(const SharedWatches::WatchPtr& watch) {
+  const auto hint = [this, watch](error_code failed) {
+    failed ? callers_.end(watch, Error(failed)) : callers_.on_hint(watch);
   };
-  const auto compare =
-      [this, self = group_.weak_from_this(), question, known, caller, again](Result<Bytes> answer) {
-        const auto group = self.lock();
-        if (!answer || *answer != known) return (*caller)(std::move(answer));
-        if (group == nullptr) return (*caller)(Errc::stopped);
-        group->in_strand([this, question, known, call = caller->call(), again] {
-          park(question,
-               {known, call, again, group_.engine().watch_budget().take_place(question, known)});
-        });
-      };
-  group_.query(question, {}, compare);
+  park(watch->question, {watch->known, watch, hint, watch->place});
+}
+
+bool GroupWatches::is_in_touch(const SharedWatches::Watch& /*watch*/) const {
+  const driver::Driver& own = group_.replica().driver();
+  return ticks_out_of_touch_ == 0 && own.distances().is_near(own.options().self.id);
 }
 
 void GroupWatches::park(const Bytes& question, Watcher watcher) {
@@ -95,6 +105,7 @@ void GroupWatches::end_all(Errc why) {
     for (Watcher& each : std::exchange(question->watchers, {}))
       each.hint(why);
   }
+  callers_.end_all(why);
 }
 
 /// A follower that its leader does not hear gets heartbeats, but no entries, and only a read shows
@@ -103,14 +114,14 @@ void GroupWatches::check_touch() {
   constexpr std::uint64_t timeouts_between_reads = 3;
   const driver::Driver& own = group_.replica().driver();
   const hub::HostedReplica* hosted = group_.replica().hosted();
-  const bool is_in_touch =
+  const bool has_leader =
       own.soft_state().leader &&
       (hosted == nullptr || hosted->has_quorum(hub::HostedReplica::Self::included));
-  ticks_out_of_touch_ = is_in_touch ? 0 : ticks_out_of_touch_ + 1;
+  ticks_out_of_touch_ = has_leader ? 0 : ticks_out_of_touch_ + 1;
   if (std::max(ticks_out_of_touch_, own.distances().ticks_behind()) >
       own.options().request_timeout_ticks)
     return end_all(Errc::no_leader);
-  if (!is_in_touch || group_.replica().state() != hub::Replica::State::awake ||
+  if (!has_leader || group_.replica().state() != hub::Replica::State::awake ||
       ++silent_ticks_ % (timeouts_between_reads * own.options().raft.election_timeout_ticks) != 0)
     return;
   group_.driver().read_index([this](error_code failed, Index) {
@@ -119,10 +130,11 @@ void GroupWatches::check_touch() {
 }
 
 bool GroupWatches::tick() {
-  if (questions_.empty()) return false;
+  if (questions_.empty() && callers_.is_empty()) return false;
   const driver::Driver& own = group_.replica().driver();
   own.is_sound() ? check_touch() : end_all(Errc::damaged);
   if (++ticks_ % own.options().raft.election_timeout_ticks == 0) {
+    callers_.review();
     const auto has_left = [](const Watcher& each) { return each.call && each.call->has_ended(); };
     std::vector<QuestionPtr> left;
     for (const auto& [text, question] : questions_) {
@@ -132,7 +144,7 @@ bool GroupWatches::tick() {
       end_if(*question, Errc::timed_out, has_left);
   }
   maybe_ask();
-  return !questions_.empty();
+  return !questions_.empty() || !callers_.is_empty();
 }
 
 // --- asking the state machine

@@ -14,20 +14,20 @@
 #include "raftkit/result.hpp"
 
 #include "base/unique_function.hpp"
+#include "runtime/memory_shares.hpp"
+#include "runtime/shared_watches.hpp"
 
 namespace raftkit::runtime {
 
 class Group;
-class WaitingRoom;
 
 /// The memory and the time that the watches of all groups of an engine may take. Owner: the
 /// engine's strand.
 class WatchBudget {
  public:
-  WatchBudget();
-
-  /// Returns the memory of one watch, which is taken until it is destroyed, or else null.
-  [[nodiscard]] std::shared_ptr<void> take_place(const Bytes& question, const Bytes& known);
+  /// Returns the memory for a watch with so many bytes, which is taken until it is destroyed, or
+  /// else null.
+  [[nodiscard]] std::shared_ptr<void> take_place(GroupId group, std::size_t bytes);
   /// After a refusal, it refuses all groups until the next tick, at which all have the same chance.
   /// This and charge() take the time of Engine::now().
   [[nodiscard]] bool allows_queries(std::uint64_t now);
@@ -35,7 +35,7 @@ class WatchBudget {
   void charge(std::uint64_t now, std::uint64_t nanoseconds);
 
  private:
-  std::shared_ptr<WaitingRoom> room_;
+  std::shared_ptr<MemoryShares> memory_ = std::make_shared<MemoryShares>(std::size_t{256} << 20);
   std::uint64_t paid_until_ = 0;
   bool has_refused_ = false;
 };
@@ -43,15 +43,14 @@ class WatchBudget {
 /// After commands, it asks the state machine each distinct question again, within the budget. A
 /// different answer is only a hint, because this replica may be behind. The caller gets its answer
 /// from a linearizable query. Owner: the engine's strand, unless a method says otherwise.
-class GroupWatches {
+class GroupWatches final : private SharedWatches::Port {
  public:
   using Hint = base::UniqueFunction<void(error_code)>;
-  using Answer = detail::Completion<Result<Bytes>>;
 
   explicit GroupWatches(Group& group) : group_(group) {}
 
   /// Carries out Replica::watch() on this replica alone. Any thread.
-  void watch(const Bytes& question, const Bytes& known, Answer done);
+  void watch(WatchCall call);
   struct Watcher {
     Bytes known;
     detail::CallPtr call;
@@ -86,6 +85,11 @@ class GroupWatches {
     std::uint64_t nanoseconds = 0;
   };
 
+  void query(const SharedWatches::WatchPtr& watch) override;
+  void park(const SharedWatches::WatchPtr& watch) override;
+  void withdraw(const SharedWatches::Watch& /*watch*/) override {}  // tick() finds it.
+  [[nodiscard]] bool is_in_touch(const SharedWatches::Watch& watch) const override;
+
   void make_due(const QuestionPtr& question);
   void maybe_ask();
   /// Runs on a thread that may read the state.
@@ -96,6 +100,7 @@ class GroupWatches {
   void check_touch();
 
   Group& group_;
+  SharedWatches callers_{*this};                       // of watch()
   std::map<std::string_view, QuestionPtr> questions_;  // by their own text
   std::list<QuestionPtr> due_;
   std::size_t left_in_pass_ = 0;  // So many at the front of `due_` belong to the present pass.

@@ -212,7 +212,9 @@ void GroupManager::begin_start(Start& start) {
 
 Result<void> GroupManager::open_stores(Start& start) {
   GroupParts& parts = start.parts;
-  if (auto known = parts.ask_state_machine(); !known) return known;
+  if (auto known = parts.ask_state_machine(engine_->options().identity.cluster, start.group);
+      !known)
+    return known;
   parts.may_unpack =
       parts.kind == StateMachineKind::on_disk && takes_files_over(parts.state_machine);
   auto snapshots = base::no_throw(Errc::io_error, [&] {

@@ -27,6 +27,7 @@ enum class Topic : std::uint8_t {
   leader = 8,
   watch = 9,
   founding = 10,
+  cut = 11,
 };
 
 /// They travel as requests of kHostListGroup. A single Node carries only group 0, whose requests

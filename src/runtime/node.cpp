@@ -275,7 +275,8 @@ Result<std::shared_ptr<Group>> start_alone(const std::shared_ptr<Engine>& engine
   if (auto whole = engine->check("NodeParts"); !whole) return std::move(whole).error();
   StateMachine& machine = state_machine_of(options.self, state_machine);
   GroupParts parts{std::move(snapshots), machine};
-  if (auto known = parts.ask_state_machine(); !known) return std::move(known).error();
+  if (auto known = parts.ask_state_machine(engine->options().identity.cluster, {}); !known)
+    return std::move(known).error();
   auto recovered = recover(*engine, {}, options.self, parts, [&] {
     return begin_if_empty(engine->log(), machine, options);
   });

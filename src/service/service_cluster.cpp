@@ -145,18 +145,25 @@ void Replica::start_watch(detail::Answer<Bytes> answer,
                           const CallLimits& limits,
                           Bytes question,
                           Bytes known) const {
+  runtime::WatchCall call{group_, std::move(question), std::move(known), {}};
+  answer.give = [give = std::move(answer.give), group = group_, is_unchanged = call.is_unchanged](
+                    Result<Bytes> result) {
+    if (result || result.error() != Errc::timed_out || *is_unchanged)
+      return give(std::move(result));
+    give(Error(Errc::no_leader,
+               "group " + std::to_string(group.value) +
+                   ": this host could not find out in time whether the answer has changed"));
+  };
   const auto use = service_->use();
   if (placement::Placement* cluster = use == nullptr ? nullptr : service_->cluster()) {
-    return cluster->watch(group_,
-                          std::move(question),
-                          std::move(known),
-                          {service_->session_options().retry_for},
-                          {routed(*service_, use, group_, std::move(answer), limits),
-                           cluster->executor(),
-                           detail::Effect::read});
+    call.done = {routed(*service_, use, group_, std::move(answer), limits),
+                 cluster->executor(),
+                 detail::Effect::read};
+    return cluster->watch(std::move(call), {service_->session_options().retry_for});
   }
   query_here(*service_, group_, std::move(answer), limits, [&](auto& replica, auto done) {
-    replica.watches().watch(question, known, std::move(done));
+    call.done = std::move(done);
+    replica.watches().watch(std::move(call));
   });
 }
 

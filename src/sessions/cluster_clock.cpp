@@ -28,8 +28,8 @@ void ClusterClock::observe(std::uint64_t cluster_time) {
 void ClusterClock::set(std::uint64_t cluster_time) {
   const std::uint64_t local = local_time_();
   const std::lock_guard lock(mutex_);
-  // Groups that set each other's clock back would lose a message's delay with every command.
-  base_ = Base{std::max(cluster_time, groups_ > 1 ? at(local) : state_time_), local};
+  // Replicas that set each other's clock back would lose a message's delay with every command.
+  base_ = Base{std::max(cluster_time, replicas_ > 1 ? at(local) : state_time_), local};
 }
 
 std::uint64_t ClusterClock::now() const {

@@ -10,7 +10,7 @@ inline constexpr char kHistoryPage[] = R\"page(@page_content@)page\";
 raftkit_layer(testing
   SOURCES history/history.cpp history/history_check.cpp history/history_page.cpp history/linearizability.cpp
           history/list_machine.cpp
-          simulation/fault_plan.cpp simulation/scenario.cpp simulation/shrink.cpp simulation/sim_backup.cpp
+          simulation/fault_plan.cpp simulation/scenario.cpp simulation/shrink.cpp simulation/sim_backup.cpp simulation/sim_cuts.cpp
           simulation/sim_checks.cpp simulation/sim_clients.cpp simulation/sim_cluster.cpp simulation/sim_faults.cpp
           simulation/sim_faults_groups.cpp simulation/sim_faults_hosts.cpp simulation/sim_faults_network.cpp
           simulation/sim_files.cpp simulation/sim_history.cpp simulation/sim_host.cpp simulation/sim_limits.cpp

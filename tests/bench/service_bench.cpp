@@ -6,12 +6,14 @@
 //   service-bench memory                               writes and reads 2 GiB on one host
 //   service-bench routed                               a host without a replica against the leader
 //   service-bench watches                              commands beside 1,000 watches, and without
+//   service-bench backup                               how long the writes pause for a backup
 #include <algorithm>
 #include <atomic>
 #include <ctime>
 #include <fstream>
 #include <iomanip>
 #include <iostream>
+#include <mutex>
 #include <random>
 #include <thread>
 
@@ -27,6 +29,8 @@ namespace {
 
 constexpr std::size_t kKeyBytes = 8;
 constexpr std::size_t kPoolBytes = std::size_t{256} << 20;
+
+using Duration = std::chrono::duration<double, std::milli>;
 
 struct Cell {
   std::uint64_t groups = 1;
@@ -112,6 +116,31 @@ class Hosts {
     callers.clear();
     return 1e6 * static_cast<double>(std::clock() - before) / CLOCKS_PER_SEC /
            static_cast<double>(commands);
+  }
+
+  /// Returns the longest time in which no call has ended, and the longest call, during `work`.
+  std::pair<Duration, Duration> delays_during(const std::function<void(Service&)>& work) {
+    using Clock = std::chrono::steady_clock;
+    std::mutex mutex;
+    std::pair<Duration, Duration> longest;
+    auto last_end = Clock::now();
+    std::vector<std::jthread> callers(cell_.callers);
+    for (std::jthread& caller : callers) {
+      caller = std::jthread([&](const std::stop_token& stop) {
+        while (!stop.stop_requested()) {
+          const auto began = Clock::now();
+          const std::uint64_t key = ++next_;
+          propose(replica(key), command_for(key, cell_.command_bytes));
+          const std::lock_guard lock(mutex);
+          const auto now = Clock::now();
+          longest = {std::max<Duration>(longest.first, now - std::exchange(last_end, now)),
+                     std::max<Duration>(longest.second, now - began)};
+        }
+      });
+    }
+    work(all_.front());
+    callers.clear();
+    return longest;
   }
 
  private:
@@ -212,6 +241,31 @@ void compare_watches() {
   }
 }
 
+/// Each figure is the median of three rounds.
+void compare_backups() {
+  for (const std::uint64_t groups : {16U, 1'000U}) {
+    const test::TemporaryDirectory root;
+    Hosts hosts(3, {groups, 16, 100, 100, true}, true);
+    std::this_thread::sleep_for(std::chrono::seconds(10));  // The leaders are evened out.
+    const std::map<std::string, std::function<void(Service&)>> kinds = {
+        {"no backup", [](Service&) { std::this_thread::sleep_for(std::chrono::seconds(2)); }},
+        {"one instant", [&](Service& host) { must(host.backup_cluster(root.path())); }},
+        {"torn",
+         [&](Service& host) { must(host.backup_cluster(root.path(), {.may_be_torn = true})); }}};
+    for (const auto& [name, work] : kinds) {
+      std::array<Duration, 3> pauses = {};
+      std::array<Duration, 3> calls = {};
+      for (std::size_t round = 0; round < 3; ++round)
+        std::tie(pauses.at(round), calls.at(round)) = hosts.delays_during(work);
+      std::ranges::sort(pauses);
+      std::ranges::sort(calls);
+      std::cout << groups << " groups, " << name << ": " << std::fixed << std::setprecision(0)
+                << "no call ends for " << pauses[1].count() << " ms, and the longest takes "
+                << calls[1].count() << " ms" << std::endl;
+    }
+  }
+}
+
 void print_memory(const std::string& when, const std::string& field) {
   std::ifstream status("/proc/self/status");
   for (std::string line; std::getline(status, line);) {
@@ -241,6 +295,7 @@ void run(const std::vector<std::string>& words) {
   if (words == std::vector<std::string>{"memory"}) return fill_memory();
   if (words == std::vector<std::string>{"routed"}) return compare_routes();
   if (words == std::vector<std::string>{"watches"}) return compare_watches();
+  if (words == std::vector<std::string>{"backup"}) return compare_backups();
   std::cout << "  groups callers command  answer    Node us Service us      ratio\n";
   if (!words.empty())
     return compare({std::stoul(words.at(0)),

@@ -323,19 +323,16 @@ Result<std::string> VirtualHost::query(GroupId group, std::string_view question)
 
 Pending<Bytes> VirtualHost::begin_watch(GroupId group,
                                         std::string_view question,
-                                        std::string_view known) const {
+                                        std::string_view known,
+                                        Flag* is_unchanged) const {
   auto pending = make_pending<Bytes>();
-  placement::Router::Answer done(filling(pending), manager().executor());
-  if (is_placed()) {
-    placement().watch(group,
-                      Bytes::copy_of(question),
-                      Bytes::copy_of(known),
-                      {SessionClientOptions().retry_for},
-                      std::move(done));
-  } else {
-    replica(group)->watches().watch(
-        Bytes::copy_of(question), Bytes::copy_of(known), std::move(done));
-  }
+  runtime::WatchCall call{group,
+                          Bytes::copy_of(question),
+                          Bytes::copy_of(known),
+                          {filling(pending), manager().executor()}};
+  if (is_unchanged != nullptr) *is_unchanged = call.is_unchanged;
+  is_placed() ? placement().watch(std::move(call), {SessionClientOptions().retry_for})
+              : replica(group)->watches().watch(std::move(call));
   return pending;
 }
 

@@ -30,6 +30,8 @@ class VirtualCluster;
 template <class T>
 using Pending = std::shared_ptr<std::optional<Result<T>>>;
 
+using Flag = std::shared_ptr<std::atomic<bool>>;
+
 /// One machine, which outlives its process. Owner: the test's thread.
 class VirtualHost {
  public:
@@ -78,7 +80,8 @@ class VirtualHost {
   Result<std::string> query(GroupId group, std::string_view question = "");
   [[nodiscard]] Pending<Bytes> begin_watch(GroupId group,
                                            std::string_view question,
-                                           std::string_view known) const;
+                                           std::string_view known,
+                                           Flag* is_unchanged = nullptr) const;
   Result<void> start_replica(GroupId group, ReplicaOptions options);
   Result<void> erase_replica(GroupId group);
   void take_leadership(GroupId group);

@@ -58,6 +58,8 @@ void SimCluster::begin(const SimFaultPlan& plan) {
   if (world_.origin != nullptr && options_.on_restore)
     options_.on_restore(world_.origin->meta.last.index);
   operator_.start();
+  // The watchers of other seeds need the spare list to stay as it is.
+  if (options_.placed && !options_.command && options_.seed % 3 == 1) cuts_.start();
 
   // One of them begins with an empty log, and the other with the initial membership.
   if (world_.origin != nullptr) return join_after_restore(2);

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "testing/simulation/sim_clients.hpp"
+#include "testing/simulation/sim_cuts.hpp"
 #include "testing/simulation/sim_faults.hpp"
 #include "testing/simulation/sim_images.hpp"
 #include "testing/simulation/sim_lasting_faults.hpp"
@@ -48,6 +49,7 @@ class SimCluster {
   SimImages images_{world_, faults_, operator_};
   SimReturns returns_{world_, images_};
   SimLastingFaults lasting_{world_, faults_};
+  SimCuts cuts_{world_};
   std::optional<SimPlacement> placement_;
   std::deque<SimClients> clients_;
   std::optional<SimBackup> backup_;

@@ -196,6 +196,8 @@ inline constexpr auto kMarks = std::to_array<std::string_view>({
     "owner: replica erased after an inquiry",
     "owner: replica erased after its removal",
     "placement: a call is answered in time beside a bad disk",
+    "placement: a cut divides a chain of commands",
+    "placement: a cut fails",
     "placement: a group writes into the reserve",
     "placement: a move has its cause checked",
     "placement: a move to a small disk is checked",

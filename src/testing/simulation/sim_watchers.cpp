@@ -40,16 +40,15 @@ void SimWatchers::begin(Watcher& watcher) {
     const SimHost* host = world_.placement->any_host();
     if (host == nullptr) return;
     placement::Placement& layer = host->placement();
-    return layer.watch(group_.id,
-                       watcher.question,
-                       watcher.known,
-                       {SessionClientOptions().retry_for},
-                       {done, layer.executor(), effect});
+    return layer.watch(
+        {group_.id, watcher.question, watcher.known, {done, layer.executor(), effect}},
+        {SessionClientOptions().retry_for});
   }
   const std::vector<SimReplica*> serving = group_.serving();
   if (serving.empty()) return;
   runtime::Group& replica = any_of(world_.random, serving)->running();
-  replica.watches().watch(watcher.question, watcher.known, {done, replica.executor(), effect});
+  replica.watches().watch(
+      {group_.id, watcher.question, watcher.known, {done, replica.executor(), effect}});
 }
 
 void SimWatchers::on_answer(Watcher& watcher, SimTime began, const Result<Bytes>& answer) {

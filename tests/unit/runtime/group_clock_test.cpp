@@ -43,7 +43,8 @@ TEST_CASE("A new stamp leaves the rest of a request as it is", "[sessions][T1]")
   CHECK_FALSE(sessions::stamp_of(stamped(128).slice(0, GENERATE(0U, 6U, 7U, 8U))));
 }
 
-TEST_CASE("A stamp sets a faster follower back, unless groups share its clock", "[sessions][T1]") {
+TEST_CASE("A stamp sets a faster follower back, unless replicas share its clock",
+          "[sessions][T1]") {
   Keeper follower;
   const bool is_shared = GENERATE(false, true);
   const auto other = is_shared ? std::make_unique<runtime::GroupClock>(follower.shown, 2) : nullptr;
@@ -53,6 +54,19 @@ TEST_CASE("A stamp sets a faster follower back, unless groups share its clock", 
   follower.append(at(2, 6), stamped(2'000));
 
   CHECK(follower.shown->now() == (is_shared ? 2'100 : 2'000));
+}
+
+TEST_CASE("A clock belongs to one group, and to one cluster while a replica uses it",
+          "[sessions]") {
+  const auto clock = std::make_shared<ClusterClock>([] { return std::uint64_t{0}; });
+  REQUIRE(runtime::GroupClock::claim(*clock, ClusterId{1}, GroupId{1}));
+  CHECK_FALSE(runtime::GroupClock::claim(*clock, ClusterId{1}, GroupId{2}));
+  CHECK(runtime::GroupClock::claim(*clock, ClusterId{2}, GroupId{1}));
+
+  const runtime::GroupClock replica(clock, 1);
+
+  CHECK(runtime::GroupClock::claim(*clock, ClusterId{2}, GroupId{1}));
+  CHECK_FALSE(runtime::GroupClock::claim(*clock, ClusterId{1}, GroupId{1}));
 }
 
 TEST_CASE("A replica keeps its time after a repair only if its log is the same", "[sessions][T1]") {

@@ -124,14 +124,40 @@ TEST_CASE("A watch ends with its stop token, and with the service", "[service]")
   CHECK(error_of(left.get()) == Errc::stopped);
 }
 
+TEST_CASE("A watch that could not look does not say that nothing has changed", "[service]") {
+  Timed cluster(3);
+  const Service& alone = GENERATE(false, true) ? cluster.place(0) : cluster.start(0);
+
+  const auto ended = alone.watch(text("state"), text("free"), {std::chrono::milliseconds(100)});
+
+  CHECK(error_of(ended) == Errc::no_leader);
+}
+
+TEST_CASE("A second group is refused the clock of the first", "[service]") {
+  Timed cluster(1);
+  cluster.machine = [clock = make_cluster_clock()](const auto&) {
+    return SessionStateMachine::create(std::make_unique<Leases>(), clock);
+  };
+  Service& host = cluster.start(0, cluster.host(0));
+  must(host.start_replica(GroupId{1}, {host.founding_hosts()}));
+
+  CHECK_THAT(message_of(host.start_replica(GroupId{2}, {host.founding_hosts()})),
+             Catch::Contains("call make_cluster_clock() for each"));
+
+  must(host.replica(GroupId{1}).stop());
+  must(host.start_replica(GroupId{1}, {}));
+  CHECK(ask(host.replica(GroupId{1}), "take 1000") == "granted");
+}
+
 TEST_CASE("Watches beyond their memory are refused until others have ended", "[service]") {
   Timed cluster(1);
   const Service& member = GENERATE(false, true) ? cluster.place(0) : cluster.start(0);
   time_of(member);
-  const Bytes question = text(std::string(std::size_t{32} << 20, '?'));
   std::stop_source stop;
-  for (int each = 0; each < 4; ++each)
+  for (const char each : {'a', 'b', 'c', 'd'}) {
+    const Bytes question = text(std::string(std::size_t{32} << 20, each));
     member.watch(question, text("0 0 0"), {.stop = stop.get_token()}, [](const auto&) {});
+  }
   const auto refusal = [&] {
     return error_of(member.watch(text("state"), text("free"), {std::chrono::milliseconds(100)}));
   };
@@ -216,6 +242,22 @@ TEST_CASE("A placed host does the work of its own groups only", "[service]") {
   CHECK(must(cluster.place(0, options).watch(text("state"), text("free"))).view() == "held");
   cluster.stop(0);
   CHECK(calls == 1);
+}
+
+TEST_CASE("The leader's work reaches the other groups", "[service]") {
+  ServiceOptions options;
+  options.while_leading = [](const Replica& own, Term, const std::stop_token& stop) {
+    if (own.group() == GroupId{1})
+      static_cast<void>(own.replica(GroupId{0}).propose(text("take 1000"), {.stop = stop}));
+  };
+  Timed cluster(1);
+  HostLaunchOptions host = cluster.host(0);
+  host.placement = {.groups = 2, .replicas = 1};
+
+  const Service& service = cluster.start(0, host, options);
+
+  CHECK(must(service.watch(text("state"), text("free"))).view() == "held");
+  CHECK(must(service.replica(GroupId{1}).query(text("state"))).view() == "free");
 }
 
 }  // namespace raftkit::test::cluster_time

@@ -30,7 +30,7 @@ TEST_CASE("A watcher is compared when it is parked, also if its question has one
                         {outdated,
                          nullptr,
                          [&](error_code why) { hint = why; },
-                         group->engine().watch_budget().take_place(question, outdated)});
+                         group->engine().watch_budget().take_place({}, 0)});
   cluster.pass(seconds(1));
 
   CHECK(hint == error_code());
@@ -69,6 +69,79 @@ TEST_CASE("A host without a replica watches and forwards, also through a move") 
   must(first.forward({}, CloseSession{session}));
   CHECK(error_of(first.forward({}, take)) == Errc::session_expired);
   CHECK(error_of(cluster.get(first.begin_watch(GroupId{9}, "", ""))) == Errc::not_found);
+}
+
+TEST_CASE("Equal watches share their queries") {
+  struct Counting final : Leases {
+    explicit Counting(int& count) : queries(count) {}
+    [[nodiscard]] Result<Bytes> answer_query(const Bytes& question) const override {
+      ++queries;
+      return Leases::answer_query(question);
+    }
+    int& queries;
+  };
+  int queries = 0;
+  LeasedCluster cluster(1, GENERATE(false, true));
+  cluster[0].stop();
+  cluster.machine = [&] { return std::make_unique<Counting>(queries); };
+  cluster[0].start();
+  cluster.pass(seconds(5));
+  std::vector<Pending<Bytes>> watches;
+  while (watches.size() < 500)
+    watches.push_back(cluster[0].begin_watch({}, "state", "free"));
+  cluster.pass(seconds(1));
+
+  cluster[0].ask({}, "take 100000");
+
+  for (const auto& each : watches)
+    CHECK(must(cluster.get(each)).view() == "held");
+  CHECK(queries < 10);
+}
+
+TEST_CASE("A host vouches for a watch only while it could see a change") {
+  const bool is_placed = GENERATE(false, true);
+  LeasedCluster cluster(3, is_placed);
+  cluster[0].take_leadership({});
+  Flag early;
+  const auto first = cluster[2].begin_watch({}, "state", "free", &early);
+  CHECK_FALSE(*early);
+  cluster.pass(seconds(5));
+  CHECK(*early);
+
+  cluster.cut_off(cluster[2]);
+  Flag late;
+  const auto second = cluster[2].begin_watch({}, "state", "free", &late);
+  cluster.pass(seconds(5));
+  CHECK_FALSE((*early || *late));
+
+  cluster.heal();
+  cluster.pass(seconds(4));
+  CHECK((*early || (!is_placed && first->has_value())));
+}
+
+TEST_CASE("A move of the leadership casts no doubt on a watch") {
+  LeasedCluster cluster(3, GENERATE(false, true));
+  Flag is_unchanged;
+  const auto watch = cluster[2].begin_watch({}, "state", "free", &is_unchanged);
+  cluster.pass(seconds(1));
+
+  for (std::size_t step = 0; step < 100; ++step) {
+    if (step % 30 == 0) cluster[step / 30 % 3].take_leadership({});
+    cluster.pass(milliseconds(100));
+    REQUIRE(*is_unchanged);
+  }
+}
+
+TEST_CASE("The watches of one group leave memory for those of the others") {
+  runtime::WatchBudget budget;
+  std::vector<std::shared_ptr<void>> places;
+  while (auto place = budget.take_place(GroupId{1}, (1 << 20) - 1'024))
+    places.push_back(std::move(place));
+
+  CHECK(places.size() == 129);
+  CHECK(budget.take_place(GroupId{2}, 1 << 20) != nullptr);
+  places.pop_back();
+  CHECK(budget.take_place(GroupId{1}, 0) != nullptr);
 }
 
 }  // namespace raftkit::test::watches

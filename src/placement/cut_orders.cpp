@@ -1,0 +1,119 @@
+#include "placement/cut_orders.hpp"
+
+#include "base/records.hpp"
+#include "placement/spread.hpp"
+
+namespace raftkit::placement {
+
+namespace {
+
+std::map<GroupId, ClusterCut::Part> parts_of(const Result<ClusterCut>& reply) {
+  return reply ? reply->parts : ClusterCut().parts;
+}
+
+}  // namespace
+
+struct CutOrders::Attempt {
+  std::uint64_t id = 0;
+  std::set<GroupId> groups;
+  Done done;
+  std::vector<NodeId> hosts;
+  std::size_t unanswered = 0;
+  std::set<GroupId> missing = groups;  // that no host has held yet, and later confirmed
+  std::shared_ptr<ClusterCut> cut = std::make_shared<ClusterCut>();
+  bool is_holding = true;
+  std::string hint = {};
+};
+
+/// This host comes last, because it answers inside the call.
+void CutOrders::order(std::set<GroupId> groups, Done done) {
+  if (site_.is_stopping()) return done(Errc::stopped);
+  std::vector<NodeId> hosts = without(site_.peers(), site_.id());
+  hosts.push_back(site_.id());
+  const auto attempt = std::make_shared<Attempt>(
+      Attempt{site_.draw_number(), std::move(groups), std::move(done), hosts, hosts.size()});
+  ordered_[attempt->id] = {attempt->cut, hosts};
+  for (const NodeId host : hosts) {
+    site_.requests().ask(host,
+                         runtime::Topic::cut,
+                         base::encode_record(CutRequest{attempt->id}),
+                         site_.timeout_ticks(),
+                         [this, attempt, host](const Result<Bytes>& reply) {
+                           on_held(attempt, host, base::decode_record<ClusterCut>(reply));
+                         });
+  }
+}
+
+void CutOrders::on_held(const AttemptPtr& attempt, NodeId host, const Result<ClusterCut>& held) {
+  if (!attempt->is_holding) return;
+  if (!held && held.error() == Errc::not_supported)
+    attempt->hint = ", and host " + to_string(host) + " runs a release before 0.8.0";
+  for (const auto& [group, part] : parts_of(held)) {
+    if (!attempt->groups.contains(group) || site_.list().history_of(group).supersedes(part.history))
+      continue;
+    attempt->missing.erase(group);
+    if (ClusterCut::Part& chosen = attempt->cut->parts[group]; part.term > chosen.term)
+      chosen = part;
+  }
+  attempt->is_holding = !attempt->missing.empty() && --attempt->unanswered > 0;
+  if (attempt->is_holding) return;
+  attempt->missing.empty() ? confirm(attempt)
+                           : fail(*attempt, "has no leader that has answered" + attempt->hint);
+}
+
+void CutOrders::confirm(const AttemptPtr& attempt) {
+  std::map<NodeId, std::vector<GroupId>> chosen;
+  for (const auto& [group, part] : attempt->cut->parts)
+    chosen[part.host].push_back(group);
+  attempt->missing = attempt->groups;
+  attempt->unanswered = chosen.size();
+  for (const NodeId host : attempt->hosts) {
+    if (!chosen.contains(host)) {
+      tell({host}, {attempt->id, CutRequest::Step::drop});
+      continue;
+    }
+    site_.requests().ask(
+        host,
+        runtime::Topic::cut,
+        base::encode_record(CutRequest{attempt->id, CutRequest::Step::confirm, chosen[host]}),
+        site_.ticks_in(std::chrono::hours(1)),
+        [this, attempt](const Result<Bytes>& reply) {
+          on_confirmed(attempt, base::decode_record<ClusterCut>(reply));
+        });
+  }
+}
+
+void CutOrders::on_confirmed(const AttemptPtr& attempt, const Result<ClusterCut>& confirmed) {
+  for (const auto& [group, part] : parts_of(confirmed))
+    attempt->missing.erase(group);
+  if (--attempt->unanswered > 0) return;
+  attempt->missing.empty() ? attempt->done(ClusterCutPtr(std::move(attempt->cut)))
+                           : fail(*attempt, "has changed its leader, or is too slow");
+}
+
+void CutOrders::fail(Attempt& attempt, const std::string& why) {
+  ordered_.erase(attempt.id);
+  tell(attempt.hosts, {attempt.id, CutRequest::Step::drop});
+  attempt.done(Error(Errc::no_leader,
+                     "group " + std::to_string(attempt.missing.begin()->value) + " " + why));
+}
+
+void CutOrders::tell(const std::vector<NodeId>& hosts, const CutRequest& request) {
+  for (const NodeId host : hosts) {
+    site_.requests().ask(
+        host, runtime::Topic::cut, base::encode_record(request), site_.timeout_ticks(), {});
+  }
+}
+
+void CutOrders::tick() {
+  const bool renews = site_.now() % (CutKeeper::kKeptTimeouts / 6 * site_.timeout_ticks()) == 0;
+  std::erase_if(ordered_, [&](const auto& each) {
+    const auto& [id, ordered] = each;
+    const bool is_over = ordered.cut.expired() || site_.is_stopping();
+    if (is_over || renews)
+      tell(ordered.hosts, {id, is_over ? CutRequest::Step::drop : CutRequest::Step::renew});
+    return is_over;
+  });
+}
+
+}  // namespace raftkit::placement

@@ -1,0 +1,41 @@
+// The ordering host's part in a consistent cut of all groups, which decision 58 describes.
+#pragma once
+
+#include "placement/cut_keeper.hpp"
+
+namespace raftkit::placement {
+
+/// The hosts keep the groups' states for as long as it exists.
+using ClusterCutPtr = std::shared_ptr<const ClusterCut>;
+
+/// Owner: the engine's strand.
+class CutOrders {
+ public:
+  using Done = detail::Completion<Result<ClusterCutPtr>>;
+
+  explicit CutOrders(Site& site) : site_(site) {}
+
+  /// Makes one attempt.
+  void order(std::set<GroupId> groups, Done done);
+  /// Renews the cuts that are in use, and drops the others.
+  void tick();
+
+ private:
+  struct Attempt;
+  using AttemptPtr = std::shared_ptr<Attempt>;
+  struct Ordered {
+    std::weak_ptr<ClusterCut> cut;
+    std::vector<NodeId> hosts;
+  };
+
+  void on_held(const AttemptPtr& attempt, NodeId host, const Result<ClusterCut>& held);
+  void confirm(const AttemptPtr& attempt);
+  void on_confirmed(const AttemptPtr& attempt, const Result<ClusterCut>& confirmed);
+  void fail(Attempt& attempt, const std::string& why);
+  void tell(const std::vector<NodeId>& hosts, const CutRequest& request);
+
+  Site& site_;
+  std::map<std::uint64_t, Ordered> ordered_;
+};
+
+}  // namespace raftkit::placement
