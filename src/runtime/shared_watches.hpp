@@ -14,6 +14,8 @@
 #include "raftkit/result.hpp"
 #include "raftkit/types.hpp"
 
+#include "base/interface.hpp"
+
 namespace raftkit::runtime {
 
 class WatchBudget;
@@ -63,7 +65,7 @@ class SharedWatches {
   };
   using WatchPtr = std::shared_ptr<Watch>;
 
-  class Port {
+  class Port : public base::Interface {
    public:
     /// It must lead to on_answer(), but not inside the call.
     virtual void query(const WatchPtr& watch) = 0;
@@ -73,14 +75,6 @@ class SharedWatches {
     virtual void withdraw(const Watch& watch) = 0;
     /// Returns whether the parked request would notice a change.
     [[nodiscard]] virtual bool is_in_touch(const Watch& watch) const = 0;
-
-   protected:
-    Port() = default;
-    Port(const Port&) = default;
-    Port(Port&&) = default;
-    Port& operator=(const Port&) = default;
-    Port& operator=(Port&&) = default;
-    ~Port() = default;
   };
 
   explicit SharedWatches(Port& port) : port_(port) {}

@@ -1,6 +1,8 @@
 // The backup of one instant, which decision 58 describes.
 #include <mutex>
 
+#include "raftkit/detail/awaited.hpp"
+
 #include "base/records.hpp"
 #include "placement/cluster_backup.hpp"
 #include "testing/disk/memory_disk.hpp"

@@ -11,7 +11,6 @@ namespace raftkit::test::shared_watches {
 using runtime::SharedWatches;
 
 /// Notes "q" for a query, "p" for a parked request, "w" for its withdrawal, and each answer.
-// NOLINTNEXTLINE(*-virtual-class-destructor): the fixture is never deleted through its port
 class Sharing : private SharedWatches::Port {
  public:
   std::shared_ptr<std::atomic<bool>> add(const std::string& name, std::stop_token stop = {}) {
@@ -99,16 +98,15 @@ TEST_CASE_METHOD(Sharing, "A failed query vouches for nothing, and withdraws the
 }
 
 TEST_CASE_METHOD(Sharing, "A watch ends with its last caller") {
-  std::stop_source first;
-  std::stop_source second;
-  add("a", first.get_token());
+  std::vector<std::stop_source> stops(2);
+  add("a", stops[0].get_token());
   answer("old");
-  add("b", second.get_token());
+  add("b", stops[1].get_token());
 
-  first.request_stop();
+  stops[0].request_stop();
   watches.review();
   CHECK_FALSE(watches.is_empty());
-  second.request_stop();
+  stops[1].request_stop();
   watches.review();
   answer("old");
 
