@@ -39,7 +39,7 @@ struct ClusterCut {
 class CutKeeper {
  public:
   /// A host keeps a confirmed cut for so many election timeouts after its last renewal.
-  static constexpr std::uint64_t kKeptTimeouts = 60;
+  static constexpr std::uint64_t kKeptTimeouts = 12;
 
   CutKeeper(Site& site, LocalCalls& local, StateStreams& streams)
       : site_(site), local_(local), streams_(streams) {}

@@ -174,7 +174,7 @@ TEST_CASE_METHOD(Cutting,
   }
   CHECK(error_of(tell(Step::hold, 9)) == Errc::overloaded);
 
-  pass(seconds(61));
+  pass(seconds(13));
 
   CHECK(tell(Step::hold, 9));
 }
