@@ -65,7 +65,7 @@ TEST_CASE_METHOD(Paused, "A wrong argument is refused with its cause") {
       {{"repair", "host0"}, "cannot be the source"},
       {{"drain", "host0", "host1"}, "use retire"},
       {{"restore", "file", "x", "host0"}, "is not a generation"},
-      {{"restore", "group-1-5.backup", "2", "host0"}, "another group"},
+      {{"restore", "group-1-5.backup", "2", "host0", "host1"}, "another group"},
       {{"add-learner", "nobody"}, "nobody"},
       {{"promote", "nobody"}, "nobody"},
       {{"retire", "9=http://w:1"}, "has no host"},
@@ -148,6 +148,18 @@ TEST_CASE("A host is not ready while its groups lack replicas, but does not wait
   cluster.pass(seconds(15));
   CHECK_FALSE(cluster.is_ready(3));
   cluster.await([&] { return cluster.is_ready(3); });
+}
+
+TEST_CASE_METHOD(Paused, "A retired host is no spare one") {
+  serve((*this)[3].start());
+  must_run(0, {"resume"});
+  settle();
+  must_run(0, {"retire", "host3"});
+
+  (*this)[2].kill();
+  pass(seconds(10));
+
+  CHECK_THAT(refusal(0, {"status"}), Contains("No other host can replace it"));
 }
 
 TEST_CASE_METHOD(Paused, "A replica that hangs is reported by its host") {

@@ -206,6 +206,37 @@ TEST_CASE("The list says how many voters a group wants, and where a silent group
   CHECK(view.wanted_voters(GroupId{2}) == 0);
 }
 
+TEST_CASE("A dead member's only broken link is named, whoever has it") {
+  Members members(3);
+  members.reports.at(kThree) = Errc::not_supported;
+  members.cut(kTwo, kThree);
+  members.reports.at(kTwo)->details.links[kThree].shows_life = true;
+
+  CHECK(members.view().one_way.empty());  // It has answered, although without a report.
+  members.reports.erase(kThree);
+  members.reports.at(kTwo)->details.links[kThree].shows_life = false;
+  CHECK(members.view().problems.at(0).text == "m3 is unreachable from m2 (no route).");
+}
+
+TEST_CASE("Only a healthy replica elsewhere forbids a restore") {
+  Members members(2);
+  CHECK_THAT(message_of(check_restore(members.view(), {})), Contains("has a healthy replica"));
+
+  members.replica(kTwo).is_sound = false;
+
+  CHECK(check_restore(members.view(), {}));
+}
+
+TEST_CASE("A host that the cluster has given up is no problem") {
+  ClusterView view{kOne, true};
+  view.placement =
+      ClusterStatus{.hosts = {{.member = {kOne}}, {.member = {kTwo}, .is_dead = true}}};
+
+  view.take(ClusterView::Reports{{kOne, control::HostReport()}, {kTwo, Errc::peer_unreachable}});
+
+  CHECK_FALSE(view.has(Code::host_unreachable));
+}
+
 TEST_CASE("A host without replicas serves while it reaches another, unless it is refused") {
   control::HostReport own;
   CHECK(still_serves(own));
