@@ -289,7 +289,7 @@ void Driver::receive(Envelope envelope, StoreId store) {
   if (std::holds_alternative<TimeoutNow>(envelope.message) && declines) return;
   if (!membership_requests_.is_empty()) membership_requests_.note_progress(envelope);
   if (std::holds_alternative<ProposeRequest>(envelope.message)) {
-    if (!cuts_.maybe_keep(envelope)) on_forwarded(envelope);
+    if (!cuts_.maybe_keep(envelope, leads())) on_forwarded(envelope);
   } else if (const auto* response = std::get_if<ProposeResponse>(&envelope.message)) {
     proposals_.on_response(*response);
   } else {
@@ -481,7 +481,7 @@ void Driver::fail(Error error) {
 void Driver::flush() {
   if (!life_.is_started() || life_.has_ended()) return;
   settle_strangers();
-  if (cuts_.has_kept() && !cuts_.hold_proposals() && !life_.is_over()) {
+  if (cuts_.has_kept() && !(leads() && cuts_.hold_proposals()) && !life_.is_over()) {
     for (Envelope& each : cuts_.take_kept())
       on_forwarded(each);
   }

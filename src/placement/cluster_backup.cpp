@@ -185,6 +185,7 @@ class ClusterBackup {
   }
 
   Result<void> attempt() {
+    earlier_bytes_ = 0;
     Manifest manifest = manifest_of(*cluster_.list());
     if (manifest.hashes.empty()) return Error(Errc::unavailable, "the cluster has no groups");
     const auto cut = options_.may_be_torn ? ClusterCutPtr() : take_cut(manifest);
@@ -239,7 +240,9 @@ class ClusterBackup {
     };
     FetchedState state(cluster_, group, part, stop_);
     const auto written = write_backup(state, unnamed, {&disk_, count});
-    may_retry_ = state.may_retry();
+    // The next cut would most likely ask the same replica.
+    may_retry_ = state.may_retry() &&
+                 (options_.may_be_torn || written.error() != Errc::state_machine_failed);
     const auto hash = written ? hash_of_file(disk_, unnamed) : written.error();
     if (!hash) return hash.error();
     earlier_bytes_ += written->content_bytes;

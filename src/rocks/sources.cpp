@@ -129,9 +129,10 @@ class Verified final : public SnapshotSource {
   Verified(const std::shared_ptr<const OpenDatabase>& database,
            Memtables& memtables,
            std::unique_ptr<SnapshotSource> checkpoint)
-      : checkpoint_(std::move(checkpoint)),
-        database_(database),
-        blobs_(hash_of(database, families_with_blobs(*database))) {
+      : checkpoint_(std::move(checkpoint)), database_(database) {
+    // Its snapshot would keep compactions from dropping rows.
+    if (Names names = families_with_blobs(*database); !names.empty())
+      blobs_ = hash_of(database, std::move(names));
     for (const char* part :
          {"live-sst-files-size", "live-blob-file-size", "cur-size-all-mem-tables"})
       estimated_bytes_ += database->sum_of(std::string("rocksdb.") + part);

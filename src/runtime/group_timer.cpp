@@ -44,7 +44,7 @@ void GroupTimer::set(Answer answer) {
   if (group_.clock() != nullptr) {
     constexpr std::uint64_t first_store = 2'000;
     const std::uint64_t time = group_.clock()->read().time;
-    if (!is_storing_time_) idle_since_ = time;
+    if (group_.replica().driver().dispatched().last.index > idle_up_to_) idle_since_ = time;
     store_at_ = time + std::max(first_store, time - std::min(time, idle_since_));
     return;
   }
@@ -80,8 +80,8 @@ void GroupTimer::maybe_propose(const Next& next) {
   }
   is_proposing_ = true;
   Next sent = next;
-  is_storing_time_ = group_.clock()->read().time < next.at;
-  if (is_storing_time_) {
+  if (group_.clock()->read().time < next.at) {
+    idle_up_to_ = own.dispatched().last.index + 1;
     sent.request = encode_session_request(CloseSession{SessionId{~std::uint64_t{0}}}, 0).value();
     sent.version = 0;
   }
@@ -97,7 +97,8 @@ void GroupTimer::maybe_propose(const Next& next) {
 /// does its work in pieces looks the same for a while.
 void GroupTimer::on_outcome(const Next& sent, error_code failed) {
   constexpr std::uint64_t most_repetitions = 1'000;
-  is_proposing_ = is_storing_time_ = false;
+  is_proposing_ = false;
+  idle_up_to_ = {};
   const driver::Driver& own = group_.replica().driver();
   if (failed) unsettled_ = own.last_entry();
   const bool is_same = next_ && next_->at == sent.at && next_->request == sent.request;

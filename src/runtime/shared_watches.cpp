@@ -36,10 +36,15 @@ void SharedWatches::maybe_query(const WatchPtr& watch) {
 void SharedWatches::on_answer(const WatchPtr& watch, const Result<Bytes>& answer) {
   watch->is_asking_ = false;
   if (!answer || *answer != watch->known) {
-    answer_up_to(watch, watch->queries_, answer);
-    return maybe_query(watch);
+    // The parked request still serves the callers that did not need this query.
+    const bool spares_earlier = !answer && watch->is_parked_;
+    answer_callers(watch, spares_earlier ? watch->unchanged_at_ : 0, watch->queries_, answer);
+    if (!watch->has_ended() && watch->callers_.back().first_query > watch->queries_)
+      maybe_query(watch);
+    return;
   }
   if (watch->has_ended()) return;
+  watch->unchanged_at_ = watch->queries_;
   watch->is_in_doubt_ = false;
   for (const Watch::Caller& each : watch->callers_)
     *each.is_unchanged = each.first_query <= watch->queries_;
@@ -54,7 +59,7 @@ void SharedWatches::on_hint(const WatchPtr& watch) {
 
 void SharedWatches::end(const WatchPtr& watch, const Error& why) {
   watch->is_parked_ = false;
-  answer_up_to(watch, std::numeric_limits<std::uint64_t>::max(), why);
+  answer_callers(watch, 0, std::numeric_limits<std::uint64_t>::max(), why);
 }
 
 void SharedWatches::end_all(const Error& why) {
@@ -62,13 +67,16 @@ void SharedWatches::end_all(const Error& why) {
     end(watch, why);
 }
 
-void SharedWatches::answer_up_to(const WatchPtr& watch,
-                                 std::uint64_t query,
-                                 const Result<Bytes>& answer) {
+void SharedWatches::answer_callers(const WatchPtr& watch,
+                                   std::uint64_t after,
+                                   std::uint64_t up_to,
+                                   const Result<Bytes>& answer) {
   if (watch->has_ended()) return;
   std::vector<Watch::Caller> answered;
-  for (Watch::Caller& each : std::exchange(watch->callers_, {}))
-    (each.first_query <= query ? answered : watch->callers_).push_back(std::move(each));
+  for (Watch::Caller& each : std::exchange(watch->callers_, {})) {
+    const bool is_meant = each.first_query > after && each.first_query <= up_to;
+    (is_meant ? answered : watch->callers_).push_back(std::move(each));
+  }
   if (watch->has_ended()) forget(*watch);
   for (Watch::Caller& each : answered) {
     *each.is_unchanged = false;

@@ -59,6 +59,7 @@ class SharedWatches {
 
     std::vector<Caller> callers_;  // the oldest first
     std::uint64_t queries_ = 0;
+    std::uint64_t unchanged_at_ = 0;  // the last query that has given `known`
     bool is_asking_ = false;
     bool is_parked_ = false;
     bool is_in_doubt_ = false;  // It was out of touch at the last review.
@@ -95,7 +96,11 @@ class SharedWatches {
   using Key = std::tuple<GroupId, std::string_view, std::string_view>;
 
   void maybe_query(const WatchPtr& watch);
-  void answer_up_to(const WatchPtr& watch, std::uint64_t query, const Result<Bytes>& answer);
+  /// Answers the callers whose first query is after `after`, and not after `up_to`.
+  void answer_callers(const WatchPtr& watch,
+                      std::uint64_t after,
+                      std::uint64_t up_to,
+                      const Result<Bytes>& answer);
   void forget(const Watch& watch);
   [[nodiscard]] std::vector<WatchPtr> all() const;
 

@@ -45,8 +45,8 @@ class Cuts {
 
   /// Keeps a forwarded proposal until the hold ends, unless there is none. A refusal would cost its
   /// sender a whole tick. The senders limit the bytes that they have forwarded.
-  [[nodiscard]] bool maybe_keep(Envelope& forwarded) {
-    if (kept_.empty() && !hold_proposals()) return false;
+  [[nodiscard]] bool maybe_keep(Envelope& forwarded, bool leads) {
+    if (kept_.empty() && !(leads && hold_proposals())) return false;
     kept_.push_back(std::move(forwarded));
     return true;
   }

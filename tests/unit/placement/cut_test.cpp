@@ -181,9 +181,13 @@ TEST_CASE_METHOD(Cutting,
 
 TEST_CASE_METHOD(Cutting, "A leader of an earlier term is not confirmed") {
   must(tell(Step::hold));
+  const auto forwarded = write(2);
+  pass(milliseconds(20));
 
   host(1).take_leadership(kFirst);
 
+  pass(milliseconds(250));
+  CHECK(forwarded->has_value());
   CHECK(must(tell(Step::confirm)).parts.empty());
 }
 

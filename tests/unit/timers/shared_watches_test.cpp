@@ -86,15 +86,29 @@ TEST_CASE_METHOD(Sharing, "A hint during a query parks the watch again") {
   CHECK(take_steps() == "qpqp");
 }
 
-TEST_CASE_METHOD(Sharing, "A failed query vouches for nothing, and withdraws the parked request") {
+TEST_CASE_METHOD(Sharing, "A failed query ends only the callers that have needed it") {
   const auto first = add("a");
   answer("old");
   add("b");
 
   watches.on_answer(watch, Errc::timed_out);
+  CHECK(*first);
+  CHECK(take_steps() == "qpq b=error");
+  watches.on_hint(watch);
+  watches.on_answer(watch, Errc::timed_out);
 
   CHECK_FALSE(*first);
-  CHECK(take_steps() == "qpqw a=error b=error");
+  CHECK(take_steps() == "q a=error");
+}
+
+TEST_CASE_METHOD(Sharing, "A change that a newcomer's query finds withdraws the parked request") {
+  add("a");
+  answer("old");
+  add("b");
+
+  answer("new");
+
+  CHECK(take_steps() == "qpqw a=new b=new");
 }
 
 TEST_CASE_METHOD(Sharing, "A watch ends with its last caller") {
