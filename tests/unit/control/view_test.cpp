@@ -229,8 +229,8 @@ TEST_CASE("Only a healthy replica elsewhere forbids a restore") {
 
 TEST_CASE("A host that the cluster has given up is no problem") {
   ClusterView view{kOne, true};
-  view.placement =
-      ClusterStatus{.hosts = {{.member = {kOne}}, {.member = {kTwo}, .is_dead = true}}};
+  view.placement = ClusterStatus{
+      .hosts = {{.member = {kOne}, .zone = ""}, {.member = {kTwo}, .zone = "", .is_dead = true}}};
 
   view.take(ClusterView::Reports{{kOne, control::HostReport()}, {kTwo, Errc::peer_unreachable}});
 
