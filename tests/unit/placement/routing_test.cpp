@@ -54,6 +54,24 @@ TEST_CASE("A group is located although the first host that is asked knows no lea
   CHECK(remote.locate({}).at(0) == leader.id());
 }
 
+TEST_CASE("A frozen leader costs one election, also if the caller has no session yet") {
+  VirtualCluster cluster(3);
+  cluster.found("");
+  cluster.settle();
+  cluster[0].take_leadership({});
+  cluster[0].ask({});
+  VirtualHost& caller = GENERATE(false, true) ? cluster[3].start() : cluster[1];
+  cluster.pass(seconds(3));
+
+  cluster.cut_off(cluster[0]);
+  const auto call = caller.begin_proposal({}, Bytes::copy_of("a"));
+  cluster.await([&] { return cluster[1].leads({}) || cluster[2].leads({}); });
+  const SimTime elected = cluster.now();
+
+  must(cluster.get(call));
+  CHECK((cluster.now() - elected) / milliseconds(1) < 300);
+}
+
 TEST_CASE("An empty command is refused before the program is asked for its version") {
   struct Inspecting final : CounterMachine {
     explicit Inspecting(bool& flag) : has_seen_empty(flag) {}
