@@ -6,8 +6,8 @@
 
 namespace raftkit::hub {
 
-/// Cached entries go first, at a quarter of the limit. Above half of it, the groups that hold more
-/// than their share take no more. The other half is left for the others, so that a group whose
+/// Cached entries go first, at a sixteenth of the limit. Above half of it, the groups that hold
+/// more than their share take no more. The other half is left for the others, so that a group whose
 /// state machine hangs does not stop them.
 ///
 /// Owner: hub.
@@ -23,7 +23,7 @@ class Memory {
     held = bytes;
   }
 
-  [[nodiscard]] bool allows_caches() const { return total_ <= limit_ / 4; }
+  [[nodiscard]] bool allows_caches() const { return total_ <= limit_ / 16; }
   /// Returns whether a group that holds `held` bytes must take no more.
   [[nodiscard]] bool refuses(std::size_t held) const {
     if (total_ <= limit_ / 2) return false;

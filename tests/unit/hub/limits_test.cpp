@@ -228,7 +228,7 @@ TEST_CASE("Memory drops caches first, then refuses large groups, and then all", 
   hub::Memory memory(3'200);
   std::size_t held = 0;
 
-  memory.update(held, 800);
+  memory.update(held, 200);
   CHECK(memory.allows_caches());
   memory.update(held, 1'600);
   CHECK_FALSE(memory.allows_caches());
