@@ -177,6 +177,8 @@ class VirtualCluster {
   void run_outside(const std::function<void()>& work);
   /// Cuts the paths between a host and all others.
   void cut_off(const VirtualHost& host);
+  /// Cuts the path from one host to another, but not the way back.
+  void mute(const VirtualHost& from, const VirtualHost& to) { network_.cut(from.id(), to.id(), 1); }
   void heal() { network_.heal_all(); }
 
   // What a host starts with.

@@ -1,97 +1,7 @@
-// The backup of one instant, which decision 58 describes.
-#include <mutex>
-
-#include "raftkit/detail/awaited.hpp"
-
-#include "base/records.hpp"
-#include "placement/cluster_backup.hpp"
-#include "testing/disk/memory_disk.hpp"
-#include "unit/placement/counting.hpp"
+// The consistent cut of decision 58, and the streams of its states.
+#include "unit/placement/cutting.hpp"
 
 namespace raftkit::test::cuts {
-
-using Catch::Contains;
-using placement::ClusterCut;
-using placement::ClusterCutPtr;
-using Step = placement::CutRequest::Step;
-
-constexpr GroupId kFirst{0};
-constexpr GroupId kSecond{1};
-
-/// Hosts 0 and 1 lead one group each, and the states are the counts of the commands.
-class Cutting : public VirtualCluster {
- public:
-  Cutting() : VirtualCluster(3, 2) {
-    has_sessions = false;
-    found();
-    must(host(0).change({.paused = true}));
-    host(0).take_leadership(kFirst);
-    host(1).take_leadership(kSecond);
-    pass(seconds(2));
-  }
-
-  VirtualHost& host(std::size_t number) { return (*this)[number]; }
-
-  Result<ClusterCutPtr> cut(std::set<GroupId> groups = {kFirst, kSecond}) {
-    const auto pending = std::make_shared<std::optional<Result<ClusterCutPtr>>>();
-    placement::Placement& layer = host(2).placement();
-    layer.cut(std::move(groups),
-              {[pending](Result<ClusterCutPtr> given) { pending->emplace(std::move(given)); },
-               layer.executor()});
-    await_event([&] { return pending->has_value(); });
-    return std::move(*pending).value();
-  }
-  /// Returns the state, or "lost".
-  std::string state_of(GroupId group, const ClusterCut& from) {
-    std::optional<std::string> state;
-    const ClusterCut::Part& part = from.parts.at(group);
-    host(2).placement().fetch(part.host, {group, part.stream}, [&](NodeId, const auto& piece) {
-      state = piece ? piece->content.view() : "lost";
-    });
-    await_event([&] { return state.has_value(); });
-    return state.value();
-  }
-  /// Takes one step on host 0, in the name of host 2.
-  Result<ClusterCut> tell(Step step, std::uint64_t id = 1) {
-    std::optional<Result<ClusterCut>> reply;
-    runtime::Engine& engine = host(2).manager().engine();
-    engine.in_strand(
-        {nullptr, [&] {
-           engine.host_requests().ask(
-               host(0).id(),
-               runtime::Topic::cut,
-               base::encode_record(placement::CutRequest{id, step, {kFirst}}),
-               1'000,
-               [&](const auto& bytes) { reply.emplace(base::decode_record<ClusterCut>(bytes)); });
-         }});
-    await_event([&] { return reply.has_value(); });
-    return reply.value();
-  }
-  Pending<ProposeResult> write(std::size_t through) {
-    return host(through).begin_proposal(kFirst, Bytes::copy_of("a"));
-  }
-
-  Result<placement::ListedBy> back_up(BackupOptions options = {}) {
-    options.disk = &disk;
-    Result<placement::ListedBy> listed = Errc::stopped;
-    run_outside([&] { listed = back_up_cluster(host(2).placement(), "/saved", options); });
-    return listed;
-  }
-  /// Returns the groups' states in the backup.
-  std::string saved() {
-    const auto manifest = must(placement::Manifest::read(disk, "/saved/MANIFEST"));
-    std::string states;
-    for (const auto& [group, hash] : manifest.hashes) {
-      std::array<std::byte, 8> buffer = {};
-      const auto source = must(open_backup("/saved" + manifest.file_of(group), {&disk}));
-      states += Bytes::copy_of(std::span(buffer).first(must(source->read(buffer)))).view();
-      states += " ";
-    }
-    return states;
-  }
-
-  testing::MemoryDisk disk;
-};
 
 TEST_CASE_METHOD(Cutting,
                  "A cut keeps its states while the groups go on, for as long as it lasts") {
@@ -238,43 +148,50 @@ TEST_CASE_METHOD(Cutting, "A state that a snapshot has replaced is not taken for
   CHECK(state_of(kFirst, *taken) == "lost");
 }
 
-TEST_CASE_METHOD(Cutting, "A backup outlasts the loss of a leader") {
-  const bool may_be_torn = GENERATE(false, true);
-  host(1).ask(kSecond);
-  host(0).kill();
+TEST_CASE_METHOD(Cutting, "A stream ends with an empty piece, and is then gone") {
+  const ClusterCutPtr taken = must(cut());
 
-  must(back_up({.may_be_torn = may_be_torn}));
-
-  CHECK(saved() == "1 2 ");
-  CHECK(must(disk.list("/saved")).size() <= 4);
+  CHECK(state_of(kFirst, *taken) == "1");
+  CHECK(state_of(kFirst, *taken).empty());
+  CHECK(state_of(kFirst, *taken) == "lost");
 }
 
-TEST_CASE_METHOD(Cutting, "Only a torn backup has a command that follows the first group's file") {
-  const bool may_be_torn = GENERATE(false, true);
-  std::once_flag once;
-  const auto write_meanwhile = [&](const BackupProgress&) {
-    std::call_once(once, [&] {
-      const detail::Awaited<ProposeResult> done;
-      placement::Placement& layer = host(2).placement();
-      layer.propose(kSecond, Bytes::copy_of("a"), {}, {done, layer.executor()});
-      static_cast<void>(done.wait({}));
-    });
-  };
+TEST_CASE_METHOD(Cutting, "A host has eight open streams, which end when their readers leave") {
+  const ClusterCutPtr reserved = must(cut());
+  const ClusterCut anew{{{kFirst, {host(0).id()}}}};
+  for (int each = 0; each < 8; ++each)
+    CHECK(state_of(kFirst, anew) == "1");
 
-  must(back_up({.progress = write_meanwhile, .may_be_torn = may_be_torn}));
+  pass(seconds(55));
+  CHECK(state_of(kFirst, anew) == "lost");
+  pass(seconds(10));
 
-  CHECK(saved() == (may_be_torn ? "1 2 " : "1 1 "));
+  CHECK(state_of(kFirst, anew) == "1");
+  CHECK(state_of(GroupId{9}, {{{GroupId{9}, {host(0).id()}}}}) == "lost");
 }
 
-TEST_CASE_METHOD(Cutting, "A backup beside an older leader fails, and names the way out") {
-  runtime::Engine& older = host(0).manager().engine();
-  older.host_requests().serve(runtime::Topic::cut,
-                              [](NodeId, const Bytes&, auto reply) { reply(Errc::not_supported); });
+TEST_CASE_METHOD(Cutting, "A replica that stops gives its state up, so that it can start again") {
+  const ClusterCutPtr taken = must(cut());
+  host(0).ask(kFirst);
 
-  CHECK_THAT(message_of(back_up()), Contains("--torn") && Contains("before 0.8.0"));
+  host(0).replica(kFirst)->ask([](driver::Driver& own) { own.fail({Errc::io_error, "broken"}); });
 
-  must(back_up({.may_be_torn = true}));
-  CHECK(saved() == "1 1 ");
+  await([&] { return host(0).replica(kFirst) == nullptr; });
+  await([&] { return host(0).replica(kFirst) != nullptr; });
+  CHECK(state_of(kFirst, *taken) == "lost");
+}
+
+TEST_CASE_METHOD(Cutting, "A host stops although it holds a cut and keeps a state") {
+  const ClusterCutPtr taken = must(cut());
+  host(0).ask(kFirst);
+  must(tell(Step::hold));
+  const auto waiting = write(0);
+  const SimTime began = now();
+
+  host(0).stop();
+
+  CHECK(now() - began < milliseconds(700));
+  CHECK(waiting->has_value());
 }
 
 }  // namespace raftkit::test::cuts

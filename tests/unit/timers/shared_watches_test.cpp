@@ -25,7 +25,7 @@ class Sharing : private SharedWatches::Port {
          boost::asio::system_executor(),
          detail::Effect::read}};
     auto flag = call.is_unchanged;
-    watches.add(std::move(call), budget_);
+    watches.add(std::move(call), budget);
     return flag;
   }
   void answer(std::string_view text) { watches.on_answer(watch, Bytes::copy_of(text)); }
@@ -34,6 +34,7 @@ class Sharing : private SharedWatches::Port {
   SharedWatches watches{*this};
   SharedWatches::WatchPtr watch;
   bool has_touch = true;
+  runtime::WatchBudget budget;
 
  private:
   void query(const SharedWatches::WatchPtr& asked) override {
@@ -46,7 +47,6 @@ class Sharing : private SharedWatches::Port {
     return has_touch;
   }
 
-  runtime::WatchBudget budget_;
   std::string steps_;
 };
 
@@ -109,6 +109,15 @@ TEST_CASE_METHOD(Sharing, "A change that a newcomer's query finds withdraws the 
   answer("new");
 
   CHECK(take_steps() == "qpqw a=new b=new");
+}
+
+TEST_CASE_METHOD(Sharing, "A caller without memory is refused, also if its watch exists") {
+  add("a");
+  const auto all = budget.take_place({}, std::size_t{128} << 20);
+
+  add("b");
+
+  CHECK(take_steps() == "q b=error");
 }
 
 TEST_CASE_METHOD(Sharing, "A watch ends with its last caller") {

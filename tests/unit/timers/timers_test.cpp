@@ -120,6 +120,29 @@ TEST_CASE("The time is stored as the idle time doubles, and only for a deadline"
   CHECK(entries_within(seconds(5)) == 2);
 }
 
+TEST_CASE("The time is stored although the level does not allow the timed command", "[T2]") {
+  struct Newer final : Leases {
+    [[nodiscard]] CommandVersions command_versions() const override {
+      return {.newest = 2,
+              .of = [](const Bytes& command) { return command.view() == "end" ? 2U : 0U; }};
+    }
+  };
+  LeasedCluster cluster(1);
+  cluster[0].stop();
+  cluster.machine = [] { return std::make_unique<Newer>(); };
+  cluster.tune = [](NodeOptions& node) { node.held_level = 0; };
+  cluster[0].start().ask({}, "take 60000");
+  const auto& own = cluster[0].replica({})->replica().driver();
+  cluster.pass(seconds(1));
+  const Index before = own.applied_index();
+
+  cluster.pass(seconds(9));
+  CHECK(own.applied_index() - before == 3);
+
+  cluster.pass(seconds(90));
+  CHECK(cluster[0].replica({})->timer().overdue() / 1'000 == 40);
+}
+
 /// All its timers have one deadline. `take COUNT NAMED` sets them, and each timed command ends one.
 class Burst final : public Leases {
  public:

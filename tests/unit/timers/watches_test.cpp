@@ -141,7 +141,9 @@ TEST_CASE("The watches of one group leave memory for those of the others") {
   CHECK(places.size() == 129);
   CHECK(budget.take_place(GroupId{2}, 1 << 20) != nullptr);
   places.pop_back();
-  CHECK(budget.take_place(GroupId{1}, 0) != nullptr);
+  places.push_back(budget.take_place(GroupId{1}, 0));
+  CHECK(places.back() != nullptr);
+  CHECK(budget.take_place(GroupId{1}, 0) == nullptr);
 }
 
 }  // namespace raftkit::test::watches
