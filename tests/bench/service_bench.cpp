@@ -21,6 +21,7 @@
 #include "raftkit/rocksdb.hpp"
 #include "raftkit/service.hpp"
 
+#include "support/machines.hpp"
 #include "support/reserved_urls.hpp"
 #include "support/temporary_directory.hpp"
 
@@ -38,6 +39,7 @@ struct Cell {
   std::size_t command_bytes = 100;
   std::size_t answer_bytes = 100;
   bool is_placed = false;
+  bool has_rocksdb = true;
 };
 
 template <class T>
@@ -170,6 +172,10 @@ class Hosts {
     options.state_machine =
         [rocks = RocksDbOptions{.sessions = has_sessions_, .pool = RocksDbPool(kPoolBytes)}](
             GroupId, const StateMachineHome& home) { return std::make_unique<Store>(home, rocks); };
+    if (!cell_.has_rocksdb)
+      options.state_machine = [](GroupId, const auto&) {
+        return std::make_unique<test::CounterMachine>();
+      };
     return options;
   }
 
@@ -241,12 +247,15 @@ void compare_watches() {
   }
 }
 
-/// Each figure is the median of three rounds.
+/// Each figure is the median of three rounds. One process has too few descriptors for 3,000
+/// databases.
 void compare_backups() {
-  for (const std::uint64_t groups : {16U, 1'000U}) {
+  using Layout = std::pair<std::uint64_t, bool>;
+  for (const auto& [groups, has_rocksdb] :
+       {Layout(16, false), Layout(1'000, false), Layout(16, true)}) {
     const test::TemporaryDirectory root;
-    Hosts hosts(3, {groups, 16, 100, 100, true}, true);
-    std::this_thread::sleep_for(std::chrono::seconds(10));  // The leaders are evened out.
+    Hosts hosts(3, {groups, 16, 100, 100, true, has_rocksdb}, true);
+    std::this_thread::sleep_for(std::chrono::seconds(5));  // The leaders are evened out.
     const std::map<std::string, std::function<void(Service&)>> kinds = {
         {"no backup", [](Service&) { std::this_thread::sleep_for(std::chrono::seconds(2)); }},
         {"one instant", [&](Service& host) { must(host.backup_cluster(root.path())); }},
@@ -259,9 +268,9 @@ void compare_backups() {
         std::tie(pauses.at(round), calls.at(round)) = hosts.delays_during(work);
       std::ranges::sort(pauses);
       std::ranges::sort(calls);
-      std::cout << groups << " groups, " << name << ": " << std::fixed << std::setprecision(0)
-                << "no call ends for " << pauses[1].count() << " ms, and the longest takes "
-                << calls[1].count() << " ms" << std::endl;
+      std::cout << groups << (has_rocksdb ? " groups on RocksDB, " : " groups, ") << name << ": "
+                << std::fixed << std::setprecision(0) << "no call ends for " << pauses[1].count()
+                << " ms, and the longest takes " << calls[1].count() << " ms" << std::endl;
     }
   }
 }

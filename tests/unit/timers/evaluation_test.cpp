@@ -24,8 +24,9 @@ class Evaluating : public LeasedCluster {
   Evaluating(bool is_placed, std::size_t padding) : LeasedCluster(1, is_placed) {
     host().stop();
     machine = [this, padding] { return std::make_unique<Asked>(queries, padding); };
-    host().start().ask({}, "time");
+    host().start();
     pass(seconds(5));
+    host().ask({}, "time");
   }
   VirtualHost& host() { return (*this)[0]; }
   [[nodiscard]] bool has_parked() { return !host().replica({})->watches().is_empty(); }

@@ -131,7 +131,9 @@ TEST_CASE("The time is stored although the level does not allow the timed comman
   cluster[0].stop();
   cluster.machine = [] { return std::make_unique<Newer>(); };
   cluster.tune = [](NodeOptions& node) { node.held_level = 0; };
-  cluster[0].start().ask({}, "take 60000");
+  cluster[0].start();
+  cluster.pass(seconds(5));
+  cluster[0].ask({}, "take 60000");
   const auto& own = cluster[0].replica({})->replica().driver();
   cluster.pass(seconds(1));
   const Index before = own.applied_index();
