@@ -48,10 +48,10 @@ struct HostOptions {
   /// The size limit of the shared log. While the log is larger, the host frees its oldest part: it
   /// moves the entries of small groups and has the other groups take snapshots. At least 1 MiB.
   std::uint64_t max_log_bytes = std::uint64_t{1} << 30;
-  /// The memory for the proposals and entries of all groups, at least 1 MiB. Above a quarter of it,
-  /// the host drops cached entries. Above half, the groups that hold more than their share refuse
-  /// proposals with `overloaded`. At the limit, all groups do. What one group holds beyond half
-  /// does not count against the others.
+  /// The memory for the proposals and entries of all groups, at least 1 MiB. Above a sixteenth of
+  /// it, the host drops cached entries. Above half, the groups that hold more than their share
+  /// refuse proposals with `overloaded`. At the limit, all groups do. What one group holds beyond
+  /// half does not count against the others.
   std::size_t max_held_bytes = std::size_t{512} << 20;
   /// The host refuses to start a new group when it stores this many.
   std::size_t max_groups = 100'000;
