@@ -2,12 +2,10 @@
 // replaces bytes, in the format that batches have in RocksDB's log and that never changes.
 #include "rocks/batch.hpp"
 
-#include <algorithm>
 #include <cstdint>
 #include <stdexcept>
 #include <string>
 #include <string_view>
-#include <utility>
 
 namespace raftkit::rocks {
 
@@ -15,9 +13,6 @@ namespace {
 
 using rocksdb::Slice;
 using rocksdb::Status;
-
-/// A sequence number, and then the count of the records in four little-endian bytes.
-constexpr std::size_t kHeaderBytes = 12;
 
 class Rewriter final : public rocksdb::WriteBatch::Handler {
  public:
@@ -74,9 +69,10 @@ class Rewriter final : public rocksdb::WriteBatch::Handler {
                  const rocksdb::WriteBatch& before,
                  const rocksdb::WriteBatch& after,
                  const Status& status) {
+    const std::size_t header_bytes = rocksdb::WriteBatch().GetDataSize();
     const auto end = static_cast<std::size_t>(last.data() - rest_.data()) + last.size();
-    done_.append(rest_.substr(0, end - (before.GetDataSize() - kHeaderBytes)));
-    done_.append(after.Data(), kHeaderBytes);
+    done_.append(rest_.substr(0, end - (before.GetDataSize() - header_bytes)));
+    done_.append(after.Data(), header_bytes);
     rest_.remove_prefix(end);
     return status;
   }
@@ -94,24 +90,6 @@ void make_deletions_safe(rocksdb::WriteBatch& batch,
   Rewriter rewriter(batch.Data(), database);
   RocksDbStateMachine::check(batch.Iterate(&rewriter));
   batch = rocksdb::WriteBatch(rewriter.finish());
-}
-
-void JoinedBatches::append(const rocksdb::WriteBatch& batch) {
-  constexpr std::size_t own_row_bytes = 256;
-  if (data_.empty()) {
-    data_.reserve(std::max(last_size_, batch.GetDataSize()) + own_row_bytes);
-    data_.resize(kHeaderBytes);
-  }
-  data_.append(batch.Data(), kHeaderBytes);
-  count_ += batch.Count();
-}
-
-rocksdb::WriteBatch JoinedBatches::take() {
-  if (data_.empty()) return rocksdb::WriteBatch();
-  for (std::size_t at = kHeaderBytes - sizeof(count_); at < kHeaderBytes; ++at, count_ >>= 8U)
-    data_[at] = static_cast<char>(count_ & 0xFFU);
-  last_size_ = data_.size();
-  return rocksdb::WriteBatch(std::exchange(data_, {}));
 }
 
 }  // namespace raftkit::rocks

@@ -22,8 +22,6 @@ namespace {
 using rocks::OpenDatabase;
 using rocks::OwnRows;
 
-constexpr std::size_t kMostCollectedBytes = std::size_t{128} << 10;
-
 void throw_on_error(const Result<void>& result) {
   if (result) return;
   if (result.error() == Errc::damaged) throw StateDamaged(result.error().message());
@@ -34,9 +32,6 @@ void throw_on_error(const Result<void>& result) {
 struct Shortage : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
-
-/// A write of earlier commands has failed when this one began to read.
-struct Interruption {};
 
 struct Pin {
   const RocksDbStateMachine* machine = nullptr;
@@ -97,7 +92,6 @@ struct RocksDbStateMachine::Impl {
     if (database != nullptr) database->retire();
     const std::lock_guard lock(mutex);
     database.swap(*opened);
-    for_commands = rocks::guarded_view_of(database, [this] { before_read(); });
     return position->index;
   }
 
@@ -177,75 +171,21 @@ struct RocksDbStateMachine::Impl {
     throw_on_error(done);
   }
 
-  /// Adds the writes of the entries up to `index` to the next write.
-  void collect(Batch& batch, Index index) {
-    rocks::make_deletions_safe(*batch.GetWriteBatch(), *database);
-    collected.append(*batch.GetWriteBatch());
-    collected_up_to = {index, rows.cluster_time()};
-    batch.Clear();
-  }
-
-  /// Makes one attempt, which neither waits nor replaces the database.
-  Result<void> try_write() {
-    if (!collected_up_to) return {};
-    const auto [index, time] = *collected_up_to;
-    if (!unwritten) {
-      rocksdb::WriteBatch all = collected.take();
-      const auto position = rows.complete(*database, all, index);
-      if (!position) return position.error();
-      unwritten.emplace(std::move(all), *position);
-    }
-    if (auto done = memtables->write(unwritten->first, unwritten->second, time); !done) return done;
-    rows.on_written(unwritten->second);
-    written_time = time;
-    applied = index;
-    unwritten.reset();
-    collected_up_to.reset();
-    return {};
-  }
-
-  void write() try {
-    with_room([this] {
-      auto written = try_write();
+  void write(Batch& batch, Index index, std::optional<OwnRows::Applied> request = {}) {
+    rocksdb::WriteBatch& all = *batch.GetWriteBatch();
+    rocks::make_deletions_safe(all, *database);
+    const auto position = rows.complete(*database, all, index, std::move(request));
+    if (!position) throw_on_error(position.error());
+    with_room([&] {
+      auto written = memtables->write(all, *position, rows.cluster_time());
       if (written || !memtables->needs_reopening()) return written;
       written = maybe_reopen();
-      return written ? try_write() : written;
+      return written ? memtables->write(all, *position, rows.cluster_time()) : written;
     });
-  } catch (...) {
-    unwritten.reset();
-    collected_up_to.reset();
-    rows.lose_step();
-    throw;
-  }
-
-  /// A command may read on several threads. It cannot go on after a failed write, because the
-  /// database may have to be replaced.
-  void before_read() {
-    const std::lock_guard lock(reading);
-    is_interrupted = is_interrupted || !try_write();
-    if (is_interrupted) throw Interruption();
-  }
-
-  /// Calls apply_command(), whose writes and answer count only if this returns.
-  Bytes carry_out(RocksDbStateMachine& machine, const Command& command, Batch& batch) {
-    while (true) {
-      std::optional<Bytes> answer;
-      const Impl* const outer = std::exchange(in_command(), this);
-      try {
-        answer = machine.apply_command(command, *for_commands, batch);
-      } catch (...) {
-        in_command() = outer;
-        if (!is_interrupted) throw;
-      }
-      in_command() = outer;
-      if (!std::exchange(is_interrupted, false)) return std::move(answer).value();
-      batch.Clear();
-      write();
-    }
-  }
-  static const Impl*& in_command() {
-    thread_local const Impl* machine = nullptr;
-    return machine;
+    rows.on_written(*position);
+    written_time = rows.cluster_time();
+    applied = index;
+    batch.Clear();
   }
 
   /// After an exception, the sessions in memory have a command that the database lacks.
@@ -274,14 +214,7 @@ struct RocksDbStateMachine::Impl {
   std::uint64_t written_time = 0;    // the cluster time at `applied`
   std::mutex mutex;                  // guards `database` against readers on other threads
   std::shared_ptr<OpenDatabase> database;
-  rocks::DatabasePtr for_commands;
   std::unique_ptr<rocks::Memtables> memtables;
-  // The writes of the commands of one apply() that the database does not have yet.
-  rocks::JoinedBatches collected;
-  std::optional<std::pair<Index, std::uint64_t>> collected_up_to;  // with the cluster time
-  std::optional<std::pair<rocksdb::WriteBatch, rocks::Position>> unwritten;  // after a failure
-  std::mutex reading;
-  bool is_interrupted = false;
   Result<void> reopened;  // the outcome of the last attempt
   Clock::time_point reopened_at;
   Clock::time_point compactions_due;
@@ -302,7 +235,6 @@ RocksDbStateMachine::~RocksDbStateMachine() {
 
 std::shared_ptr<const RocksDbStateMachine::Database> RocksDbStateMachine::database() const {
   if (const auto* filters = rocks::Filters::running_for(*this)) return filters->flushed_view();
-  if (Impl::in_command() == impl_.get()) return impl_->for_commands;
   for (const Pin* pin : pins_of_thread()) {
     if (pin->machine == this) return pin->view;
   }
@@ -330,8 +262,8 @@ bool RocksDbStateMachine::check(const rocksdb::Status& status) {
   return true;
 }
 
-/// The commands share a write until one of them reads. A read past the collected writes would
-/// depend on where a member's batches end, and the replicas would drift apart.
+/// Each command has a write of its own. With one write for all, a read past the batch would depend
+/// on where a member's batches end, and the replicas would drift apart.
 void RocksDbStateMachine::apply(std::span<const Command> commands,
                                 EntryId last,
                                 std::span<Bytes> results) {
@@ -345,36 +277,27 @@ void RocksDbStateMachine::apply(std::span<const Command> commands,
   impl_->database->maybe_adjust_levels();
   Batch batch(impl_->options.database.comparator, 0, /*overwrite_key=*/true);
   const sessions::StoredTable::CarryOut carry_out = [&](const Command& command) {
-    return impl_->carry_out(*this, command, batch);
-  };
-  const auto apply_one = [&](std::size_t i) -> Result<void> {
-    try {
-      if (auto loaded = impl_->bring_in_step(); !loaded) return loaded;
-      std::optional<OwnRows::Applied> request;
-      if (impl_->options.sessions) request = impl_->rows.apply(commands[i], carry_out);
-      results[i] = request ? request->answer : carry_out(commands[i]);
-      impl_->collect(batch, commands[i].id.index);
-      if (request) impl_->rows.note(commands[i].id.index, *std::move(request));
-      return {};
-    } catch (const Shortage& shortage) {
-      batch.Clear();
-      impl_->write();
-      return Error(Errc::out_of_space, shortage.what());
-    } catch (const DiskFull& full) {
-      impl_->write();
-      throw DiskFull(full.what(), i);
-    } catch (...) {
-      impl_->write();
-      throw;
-    }
+    return apply_command(command, *impl_->database, batch);
   };
   for (std::size_t i = 0; i < commands.size(); ++i) {
-    impl_->with_room([&] { return apply_one(i); });
-    if (impl_->rows.is_fold_due() || impl_->collected.size() >= kMostCollectedBytes) impl_->write();
+    std::optional<OwnRows::Applied> request;
+    impl_->with_room([&]() -> Result<void> {
+      try {
+        if (auto loaded = impl_->bring_in_step(); !loaded) return loaded;
+        if (impl_->options.sessions) request = impl_->rows.apply(commands[i], carry_out);
+        results[i] = request ? request->answer : carry_out(commands[i]);
+        return {};
+      } catch (const Shortage& shortage) {
+        batch.Clear();
+        return Error(Errc::out_of_space, shortage.what());
+      } catch (const DiskFull& full) {
+        throw DiskFull(full.what(), i);
+      }
+    });
+    impl_->write(batch, commands[i].id.index, std::move(request));
   }
   impl_->with_room([this] { return impl_->bring_in_step(); });
-  if (impl_->collected_up_to || *impl_->applied != last.index) impl_->collect(batch, last.index);
-  impl_->write();
+  if (*impl_->applied != last.index) impl_->write(batch, last.index);
   if (impl_->options.sessions) impl_->rows.tell_clock();
 }
 

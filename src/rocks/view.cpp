@@ -26,14 +26,10 @@ class View final : public rocksdb::StackableDB {
   using StackableDB::MultiGet;
   using StackableDB::NewIterator;
 
-  enum class Shows : std::uint8_t { snapshot, files, present };
+  enum class Shows : std::uint8_t { snapshot, files };
 
-  View(
-      const DatabasePtr& live, Shows what, std::function<void()> before_read = [] {})
-      : StackableDB(std::shared_ptr<rocksdb::DB>(live, live->db)),
-        view{this, live->families},
-        what_(what),
-        before_read_(std::move(before_read)) {
+  View(const DatabasePtr& live, Shows what)
+      : StackableDB(std::shared_ptr<rocksdb::DB>(live, live->db)), view{this, live->families} {
     if (what == Shows::snapshot) snapshot_.emplace(live->db);
   }
 
@@ -143,8 +139,7 @@ class View final : public rocksdb::StackableDB {
                    const Slice& key,
                    std::string* value,
                    bool* is_found) override {
-    if (what_ != Shows::files)
-      return db_->KeyMayExist(pinned(options), family, key, value, is_found);
+    if (snapshot_) return db_->KeyMayExist(pinned(options), family, key, value, is_found);
     if (is_found != nullptr) *is_found = false;  // RocksDB would look into the memtables.
     return true;
   }
@@ -156,38 +151,20 @@ class View final : public rocksdb::StackableDB {
                       std::vector<rocksdb::Iterator*>* iterators) override {
     return db_->NewIterators(for_iterators(options), families, iterators);
   }
-  const rocksdb::Snapshot* GetSnapshot() override {
-    return read_directly()->GetSnapshot();
-  }
-  /// A WriteBatchWithIndex reads through it.
-  rocksdb::DB* GetRootDB() override {
-    return read_directly()->GetRootDB();
-  }
-  rocksdb::DB* GetBaseDB() override {
-    return read_directly();
-  }
 
   const RocksDbStateMachine::Database view;
 
  private:
-  rocksdb::DB* read_directly() {
-    before_read_();
-    return db_;
-  }
   Options pinned(Options options) {
-    before_read_();
-    if (what_ == Shows::files) options.read_tier = rocksdb::kPersistedTier;
+    if (!snapshot_) options.read_tier = rocksdb::kPersistedTier;
     if (snapshot_ && options.snapshot == nullptr) options.snapshot = snapshot_->snapshot();
     return options;
   }
   Options for_iterators(const Options& options) {
-    if (what_ == Shows::files)
-      throw std::logic_error("a compaction filter has no iterators; use Get()");
+    if (!snapshot_) throw std::logic_error("a compaction filter has no iterators; use Get()");
     return pinned(options);
   }
 
-  const Shows what_;
-  const std::function<void()> before_read_;
   std::optional<rocksdb::ManagedSnapshot> snapshot_;
 };
 
@@ -201,11 +178,6 @@ DatabasePtr view_of(const DatabasePtr& live) {
 DatabasePtr flushed_view_of(const RocksDbStateMachine::Database& live) {
   const auto wrapper =
       std::make_shared<View>(DatabasePtr(DatabasePtr(), &live), View::Shows::files);
-  return {wrapper, &wrapper->view};
-}
-
-DatabasePtr guarded_view_of(const DatabasePtr& live, std::function<void()> before_read) {
-  const auto wrapper = std::make_shared<View>(live, View::Shows::present, std::move(before_read));
   return {wrapper, &wrapper->view};
 }
 

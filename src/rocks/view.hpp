@@ -1,7 +1,6 @@
-// The forms in which a database is shown to readers, to compaction filters and to commands.
+// Earlier states of a database, for reads beside the commands.
 #pragma once
 
-#include <functional>
 #include <memory>
 
 #include "raftkit/rocksdb.hpp"
@@ -15,9 +14,5 @@ using DatabasePtr = std::shared_ptr<const RocksDbStateMachine::Database>;
 /// Returns a database whose reads see only the files of `live`, which must outlive it. RocksDB's
 /// iterators cannot leave the memtables out, so a request for one throws std::logic_error.
 [[nodiscard]] DatabasePtr flushed_view_of(const RocksDbStateMachine::Database& live);
-/// Returns a database that calls `before_read` before it reads a key, or makes an iterator or a
-/// snapshot.
-[[nodiscard]] DatabasePtr guarded_view_of(const DatabasePtr& live,
-                                          std::function<void()> before_read);
 
 }  // namespace raftkit::rocks
