@@ -98,7 +98,6 @@ void GroupTimer::maybe_propose(const Next& next) {
 void GroupTimer::on_outcome(const Next& sent, error_code failed) {
   constexpr std::uint64_t most_repetitions = 1'000;
   is_proposing_ = false;
-  idle_up_to_ = {};
   const driver::Driver& own = group_.replica().driver();
   if (failed) unsettled_ = own.last_entry();
   const bool is_same = next_ && next_->at == sent.at && next_->request == sent.request;

@@ -49,7 +49,7 @@ class GroupTimer {
   std::atomic<bool> is_wanted_ = false;
   std::optional<Next> next_;
   bool is_proposing_ = false;
-  Index idle_up_to_;  // That proposal only stores the time, and is the only entry up to here.
+  Index idle_up_to_;  // The last store of the time gets this index if no command comes first.
   std::uint64_t repetitions_ = 0;  // of one command for one deadline
   std::uint64_t idle_since_ = 0;   // as the cluster time, and so is the next one
   std::uint64_t store_at_ = 0;

@@ -16,6 +16,7 @@ TEST_CASE_METHOD(Cutting,
     CHECK(state_of(kSecond, parts) == "1");
   }
   SECTION("but no longer") {
+    host(1).ask(kSecond);
     taken.reset();
     pass(seconds(1));
     CHECK(state_of(kSecond, parts) == "lost");

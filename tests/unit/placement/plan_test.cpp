@@ -693,7 +693,6 @@ TEST_CASE("A cluster that had groups before its list founds none of them again",
 TEST_CASE("A host with another directory of this cluster is listed anew", "[placement]") {
   const Situation situation{.emptied = 3};
   placement::HostList list = list_of(situation);
-  const bool is_retired = list.hosts.at(NodeId{3}).is_retired = GENERATE(false, true);
   list.hosts.at(NodeId{3}).member.store = StoreId{1};
   std::uint64_t origin = kOrigin;
   std::uint64_t ticks = kSteadyTicks;
@@ -722,8 +721,10 @@ TEST_CASE("A host with another directory of this cluster is listed anew", "[plac
   const placement::Plan plan = make_plan(list, survey, rules());
 
   CHECK(plan.change.forgotten.size() == (is_forgotten ? 1 : 0));
-  CHECK(plan.change.retired.size() == (is_forgotten && is_retired ? 1 : 0));
-  CHECK((is_retired || text_of(plan).empty()));
+  CHECK(text_of(plan).empty());
+  CHECK(plan.change.retired.empty());
+  list.hosts.at(NodeId{3}).is_retired = true;
+  CHECK(make_plan(list, survey, rules()).change.retired.size() == plan.change.forgotten.size());
 }
 
 TEST_CASE("Neither a late plan nor a host's options bring a removed group back", "[placement]") {

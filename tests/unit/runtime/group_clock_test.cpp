@@ -115,6 +115,7 @@ TEST_CASE("A replica takes the time only from a log that has its last command", 
     replica.clock.take({other, 9'001});
   CHECK(replica.shown->now() == 1'000);
   replica.clock.take({GENERATE(at(2, 5), at(2, 8), at(4, 6)), 9'001});
+  replica.clock.take({at(4, 6), 5'000});
   CHECK(replica.shown->now() == 9'000);
 }
 
