@@ -83,7 +83,8 @@ Operation::Outcome Operation::release_level() {
   } else {
     target_.host->hold_level({});
   }
-  if (view_.list == nullptr || !view_.list->held_level())
+  // A host that has just started does not know of the cluster's hold yet.
+  if (view_.list == nullptr || (request_.group && !view_.list->held_level()))
     return done({}, view_.name_of(view_.self) + " lets the level rise.");
   if (request_.group)
     return Error(Errc::invalid_argument, "the whole cluster holds the level: leave --group out");

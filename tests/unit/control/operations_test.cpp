@@ -136,6 +136,20 @@ TEST_CASE("A recovery is refused beside a quorum, and lets the last host serve")
   CHECK(cluster[0].ask(GroupId{1}) == "2");
 }
 
+TEST_CASE("A host that has just started releases the cluster's hold") {
+  Operated cluster;
+  cluster.must_run(0, {"hold-level", "1"});
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster[each].kill();
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster.serve(cluster[each].start());
+
+  CHECK(cluster.must_run(2, {"release-level"}) == "The cluster lets the level rise.\n");
+
+  cluster.pass(seconds(5));
+  CHECK_FALSE(cluster[0].placement().list()->held_level());
+}
+
 TEST_CASE("A held level reaches every host, and cannot be lower than the present one") {
   Operated cluster;
 
