@@ -140,8 +140,9 @@ class Replica {
   /// host and follows the group's moves.
   ///
   /// Errors:
-  /// - timed_out: CallLimits::timeout has passed, and nothing has changed. The timeout may exceed
-  ///   NodeOptions::request_timeout. Without one, the call waits for any time.
+  /// - timed_out: CallLimits::timeout has passed. A query during the call has given `known`, and no
+  ///   change has arrived in time since. The timeout may exceed NodeOptions::request_timeout.
+  ///   Without one, the call waits for any time.
   /// - no_leader: This host cannot tell whether anything has changed. Its first query has not
   ///   succeeded in time, or it has lost touch with the group.
   /// - overloaded: The watches of this group, or of all groups, take too much memory here.

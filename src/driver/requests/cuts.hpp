@@ -16,8 +16,8 @@ namespace raftkit::driver {
 struct Cut {
   EntryId last;
   bool holds_proposals = true;
-  /// The driver calls it before it passes a later entry to the state machine. That may then have
-  /// another entry than `last`, after an election or a snapshot.
+  /// The driver calls it before it passes a later entry to the state machine. After an election or
+  /// a snapshot, the state may then end with another entry than `last`.
   base::UniqueFunction<void()> capture = {};
 };
 
