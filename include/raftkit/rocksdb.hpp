@@ -95,7 +95,7 @@ class RocksDbStateMachine : public StateMachine {
 
   /// An open database. Only read from it: all writes go through a Batch.
   struct Database {
-    rocksdb::DB* db = nullptr;  ///< RocksDB's own object, which is never null.
+    rocksdb::DB* db = nullptr;  ///< It is never null, and may be a wrapper of RocksDB's own object.
     std::map<std::string, rocksdb::ColumnFamilyHandle*, std::less<>>
         families;  ///< The column families by name.
   };

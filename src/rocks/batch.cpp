@@ -69,10 +69,9 @@ class Rewriter final : public rocksdb::WriteBatch::Handler {
                  const rocksdb::WriteBatch& before,
                  const rocksdb::WriteBatch& after,
                  const Status& status) {
-    const std::size_t header_bytes = rocksdb::WriteBatch().GetDataSize();
     const auto end = static_cast<std::size_t>(last.data() - rest_.data()) + last.size();
-    done_.append(rest_.substr(0, end - (before.GetDataSize() - header_bytes)));
-    done_.append(after.Data(), header_bytes);
+    done_.append(rest_.substr(0, end - (before.GetDataSize() - kBatchHeaderBytes)));
+    done_.append(after.Data(), kBatchHeaderBytes);
     rest_.remove_prefix(end);
     return status;
   }

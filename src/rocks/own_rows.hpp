@@ -65,6 +65,8 @@ class OwnRows {
                                       rocksdb::WriteBatch& batch,
                                       Index index) const;
   void on_written(Position position);
+  /// A write that on_written() has counted on is lost, so load() must follow.
+  void lose_step() { is_in_step_ = false; }
 
  private:
   sessions::StoredTable sessions_;

@@ -10,8 +10,10 @@
 
 #include "base/full_disk.hpp"
 #include "base/no_throw.hpp"
+#include "base/parallel_read.hpp"
 #include "rocks/batch.hpp"
 #include "rocks/files.hpp"
+#include "rocks/shared_write.hpp"
 #include "rocks/sources.hpp"
 #include "rocks/view.hpp"
 
@@ -83,15 +85,17 @@ struct RocksDbStateMachine::Impl {
     if (!position) return position.error();
     if (what == Sessions::load) {
       if (auto loaded = rows.load(**opened); !loaded) return std::move(loaded).error();
-      written_time = rows.cluster_time();
+      written_time = collected_time = rows.cluster_time();
     }
     (*opened)->filters().on_flushed(position->index, written_time);
     memtables = std::make_unique<rocks::Memtables>(
         pool, *opened, is_simulated ? storage::posix_disk() : disk, *position);
     are_filters_started = are_compactions_started = false;
     if (database != nullptr) database->retire();
+    auto view = rocks::guarded_view_of(*opened, [write = shared] { write->before_read(); });
     const std::lock_guard lock(mutex);
     database.swap(*opened);
+    guarded.swap(view);
     return position->index;
   }
 
@@ -171,21 +175,44 @@ struct RocksDbStateMachine::Impl {
     throw_on_error(done);
   }
 
-  void write(Batch& batch, Index index, std::optional<OwnRows::Applied> request = {}) {
+  /// Calls apply_command(), whose writes and answer count only if this returns.
+  Bytes carry_out(RocksDbStateMachine& machine, const Command& command, Batch& batch) {
+    if (!shared->is_over()) {
+      const auto run = [&] { return machine.apply_command(command, *guarded, batch); };
+      if (auto answer = shared->during(*memtables, std::cref(run))) return *std::move(answer);
+      batch.Clear();
+      write();
+    }
+    return machine.apply_command(command, *database, batch);
+  }
+
+  /// Adds the writes of the entries up to `index` to the next write.
+  void collect(Batch& batch, Index index, std::optional<OwnRows::Applied> request = {}) {
     rocksdb::WriteBatch& all = *batch.GetWriteBatch();
     rocks::make_deletions_safe(all, *database);
     const auto position = rows.complete(*database, all, index, std::move(request));
     if (!position) throw_on_error(position.error());
-    with_room([&] {
-      auto written = memtables->write(all, *position, rows.cluster_time());
-      if (written || !memtables->needs_reopening()) return written;
-      written = maybe_reopen();
-      return written ? memtables->write(all, *position, rows.cluster_time()) : written;
-    });
+    shared->add(all, *position, rows.cluster_time());
     rows.on_written(*position);
-    written_time = rows.cluster_time();
+    collected_time = rows.cluster_time();
     applied = index;
     batch.Clear();
+  }
+
+  void write() try {
+    with_room([this] {
+      auto written = shared->store(*memtables);
+      if (written || !memtables->needs_reopening()) return written;
+      written = maybe_reopen();
+      return written ? shared->store(*memtables) : written;
+    });
+    written_time = collected_time;
+  } catch (...) {
+    shared->discard();
+    rows.lose_step();
+    applied = memtables->position().index;
+    collected_time = written_time;
+    throw;
   }
 
   /// After an exception, the sessions in memory have a command that the database lacks.
@@ -193,8 +220,8 @@ struct RocksDbStateMachine::Impl {
 
   /// Leaves the database as raftkit 0.6.0 can open it.
   Result<void> fold() {
-    if (!applied || rows.position().is_folded) return {};
-    if (auto loaded = bring_in_step(); !loaded) return loaded;
+    if (!applied) return {};
+    if (auto loaded = bring_in_step(); !loaded || rows.position().is_folded) return loaded;
     rocksdb::WriteBatch batch;
     const auto position = rows.fold(*database, batch, *applied);
     auto written = position ? memtables->write(batch, *position, written_time) : position.error();
@@ -211,9 +238,12 @@ struct RocksDbStateMachine::Impl {
   OwnRows rows;
   Result<storage::FileSnapshots> snapshots;
   Result<Index> applied = Index{0};  // an error while the database cannot be opened
-  std::uint64_t written_time = 0;    // the cluster time at `applied`
-  std::mutex mutex;                  // guards `database` against readers on other threads
+  std::uint64_t collected_time = 0;  // the cluster time at `applied`
+  std::uint64_t written_time = 0;    // the same after the last write()
+  std::shared_ptr<rocks::SharedWrite> shared = std::make_shared<rocks::SharedWrite>();
+  std::mutex mutex;  // guards the next two against readers on other threads
   std::shared_ptr<OpenDatabase> database;
+  rocks::DatabasePtr guarded;  // what the program gets in its place, while commands share writes
   std::unique_ptr<rocks::Memtables> memtables;
   Result<void> reopened;  // the outcome of the last attempt
   Clock::time_point reopened_at;
@@ -240,10 +270,11 @@ std::shared_ptr<const RocksDbStateMachine::Database> RocksDbStateMachine::databa
   }
   const std::lock_guard lock(impl_->mutex);
   if (impl_->database == nullptr) throw StateDamaged("RocksDB could not open the database");
-  return impl_->database;
+  return impl_->shared->is_over() ? impl_->database : impl_->guarded;
 }
 
 std::shared_ptr<const void> RocksDbStateMachine::pin_state_for_thread() const {
+  if (!base::ParallelRead::is_pinning()) impl_->shared->before_read();
   std::unique_lock lock(impl_->mutex);
   const auto live = impl_->database;
   lock.unlock();
@@ -262,8 +293,6 @@ bool RocksDbStateMachine::check(const rocksdb::Status& status) {
   return true;
 }
 
-/// Each command has a write of its own. With one write for all, a read past the batch would depend
-/// on where a member's batches end, and the replicas would drift apart.
 void RocksDbStateMachine::apply(std::span<const Command> commands,
                                 EntryId last,
                                 std::span<Bytes> results) {
@@ -277,27 +306,38 @@ void RocksDbStateMachine::apply(std::span<const Command> commands,
   impl_->database->maybe_adjust_levels();
   Batch batch(impl_->options.database.comparator, 0, /*overwrite_key=*/true);
   const sessions::StoredTable::CarryOut carry_out = [&](const Command& command) {
-    return apply_command(command, *impl_->database, batch);
+    return impl_->carry_out(*this, command, batch);
+  };
+  // After an exception, the earlier commands keep their writes.
+  const auto apply_one = [&](std::size_t i) -> Result<void> {
+    try {
+      if (auto loaded = impl_->bring_in_step(); !loaded) return loaded;
+      std::optional<OwnRows::Applied> request;
+      if (impl_->options.sessions) request = impl_->rows.apply(commands[i], carry_out);
+      results[i] = request ? request->answer : carry_out(commands[i]);
+      impl_->collect(batch, commands[i].id.index, std::move(request));
+      return {};
+    } catch (const Shortage& shortage) {
+      batch.Clear();
+      impl_->write();
+      return Error(Errc::out_of_space, shortage.what());
+    } catch (const DiskFull& full) {
+      impl_->write();
+      throw DiskFull(full.what(), i);
+    } catch (...) {
+      impl_->write();
+      throw;
+    }
   };
   for (std::size_t i = 0; i < commands.size(); ++i) {
-    std::optional<OwnRows::Applied> request;
-    impl_->with_room([&]() -> Result<void> {
-      try {
-        if (auto loaded = impl_->bring_in_step(); !loaded) return loaded;
-        if (impl_->options.sessions) request = impl_->rows.apply(commands[i], carry_out);
-        results[i] = request ? request->answer : carry_out(commands[i]);
-        return {};
-      } catch (const Shortage& shortage) {
-        batch.Clear();
-        return Error(Errc::out_of_space, shortage.what());
-      } catch (const DiskFull& full) {
-        throw DiskFull(full.what(), i);
-      }
-    });
-    impl_->write(batch, commands[i].id.index, std::move(request));
+    impl_->with_room([&] { return apply_one(i); });
+    if (impl_->shared->is_due() || i + 1 == commands.size()) impl_->write();
   }
   impl_->with_room([this] { return impl_->bring_in_step(); });
-  if (*impl_->applied != last.index) impl_->write(batch, last.index);
+  if (*impl_->applied != last.index) {
+    impl_->collect(batch, last.index);
+    impl_->write();
+  }
   if (impl_->options.sessions) impl_->rows.tell_clock();
 }
 

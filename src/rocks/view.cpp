@@ -26,10 +26,13 @@ class View final : public rocksdb::StackableDB {
   using StackableDB::MultiGet;
   using StackableDB::NewIterator;
 
-  enum class Shows : std::uint8_t { snapshot, files };
+  enum class Shows : std::uint8_t { snapshot, files, present };
 
-  View(const DatabasePtr& live, Shows what)
-      : StackableDB(std::shared_ptr<rocksdb::DB>(live, live->db)), view{this, live->families} {
+  View(const DatabasePtr& live, Shows what, std::function<void()> before_read)
+      : StackableDB(std::shared_ptr<rocksdb::DB>(live, live->db)),
+        view{this, live->families},
+        what_(what),
+        before_read_(std::move(before_read)) {
     if (what == Shows::snapshot) snapshot_.emplace(live->db);
   }
 
@@ -60,6 +63,23 @@ class View final : public rocksdb::StackableDB {
                                const std::vector<Slice>& keys,
                                std::vector<std::string>* values) override {
     return db_->MultiGet(pinned(options), families, keys, values);
+  }
+  std::vector<Status> MultiGet(const Options& options,
+                               const std::vector<Handle*>& families,
+                               const std::vector<Slice>& keys,
+                               std::vector<std::string>* values,
+                               std::vector<std::string>* times) override {
+    return db_->MultiGet(pinned(options), families, keys, values, times);
+  }
+  void MultiGet(const Options& options,
+                Handle* family,
+                std::size_t count,
+                const Slice* keys,
+                Value* values,
+                std::string* times,
+                Status* statuses,
+                bool is_sorted) override {
+    db_->MultiGet(pinned(options), family, count, keys, values, times, statuses, is_sorted);
   }
   void MultiGet(const Options& options,
                 Handle* family,
@@ -139,7 +159,8 @@ class View final : public rocksdb::StackableDB {
                    const Slice& key,
                    std::string* value,
                    bool* is_found) override {
-    if (snapshot_) return db_->KeyMayExist(pinned(options), family, key, value, is_found);
+    if (what_ != Shows::files)
+      return db_->KeyMayExist(pinned(options), family, key, value, is_found);
     if (is_found != nullptr) *is_found = false;  // RocksDB would look into the memtables.
     return true;
   }
@@ -151,34 +172,60 @@ class View final : public rocksdb::StackableDB {
                       std::vector<rocksdb::Iterator*>* iterators) override {
     return db_->NewIterators(for_iterators(options), families, iterators);
   }
+  const rocksdb::Snapshot* GetSnapshot() override {
+    return inner()->GetSnapshot();
+  }
+  /// A WriteBatchWithIndex reads through it.
+  rocksdb::DB* GetRootDB() override {
+    return inner()->GetRootDB();
+  }
+  rocksdb::DB* GetBaseDB() override {
+    return inner();
+  }
 
   const RocksDbStateMachine::Database view;
 
  private:
+  rocksdb::DB* inner() {
+    before_read_();
+    return db_;
+  }
   Options pinned(Options options) {
-    if (!snapshot_) options.read_tier = rocksdb::kPersistedTier;
+    before_read_();
+    if (what_ == Shows::files) options.read_tier = rocksdb::kPersistedTier;
     if (snapshot_ && options.snapshot == nullptr) options.snapshot = snapshot_->snapshot();
     return options;
   }
   Options for_iterators(const Options& options) {
-    if (!snapshot_) throw std::logic_error("a compaction filter has no iterators; use Get()");
+    if (what_ == Shows::files)
+      throw std::logic_error("a compaction filter has no iterators; use Get()");
     return pinned(options);
   }
 
+  const Shows what_;
+  const std::function<void()> before_read_;
   std::optional<rocksdb::ManagedSnapshot> snapshot_;
 };
+
+DatabasePtr make_view(const DatabasePtr& live,
+                      View::Shows what,
+                      std::function<void()> before_read) {
+  const auto wrapper = std::make_shared<View>(live, what, std::move(before_read));
+  return {wrapper, &wrapper->view};
+}
 
 }  // namespace
 
 DatabasePtr view_of(const DatabasePtr& live) {
-  const auto wrapper = std::make_shared<View>(live, View::Shows::snapshot);
-  return {wrapper, &wrapper->view};
+  return make_view(live, View::Shows::snapshot, [] {});
 }
 
 DatabasePtr flushed_view_of(const RocksDbStateMachine::Database& live) {
-  const auto wrapper =
-      std::make_shared<View>(DatabasePtr(DatabasePtr(), &live), View::Shows::files);
-  return {wrapper, &wrapper->view};
+  return make_view(DatabasePtr(DatabasePtr(), &live), View::Shows::files, [] {});
+}
+
+DatabasePtr guarded_view_of(const DatabasePtr& live, std::function<void()> before_read) {
+  return make_view(live, View::Shows::present, std::move(before_read));
 }
 
 }  // namespace raftkit::rocks

@@ -1,6 +1,7 @@
-// Earlier states of a database, for reads beside the commands.
+// The forms in which a database is shown to readers, to compaction filters and to commands.
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "raftkit/rocksdb.hpp"
@@ -14,5 +15,9 @@ using DatabasePtr = std::shared_ptr<const RocksDbStateMachine::Database>;
 /// Returns a database whose reads see only the files of `live`, which must outlive it. RocksDB's
 /// iterators cannot leave the memtables out, so a request for one throws std::logic_error.
 [[nodiscard]] DatabasePtr flushed_view_of(const RocksDbStateMachine::Database& live);
+/// Returns a database that calls `before_read` before it reads a key, or makes an iterator or a
+/// snapshot.
+[[nodiscard]] DatabasePtr guarded_view_of(const DatabasePtr& live,
+                                          std::function<void()> before_read);
 
 }  // namespace raftkit::rocks

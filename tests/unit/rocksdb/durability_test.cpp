@@ -16,7 +16,7 @@ RocksDbOptions in_small_pool() {
 TEST_CASE("A flush within a batch stores the index of the last command that it holds") {
   LoneDatabase state;
   state.machine->before_command = [&](const Command& command, auto&) {
-    if (command.payload.view() == "c") state.compact();
+    if (command.payload.view() == "c" && state.machine->rows() == 2) state.compact();
   };
   state.apply({"a", "b", "c", "d"});
 
@@ -48,7 +48,7 @@ TEST_CASE("A command is durable together with its session, and with later entrie
   const std::string command = encoded(
       SessionCommand{SessionId{1}, 1, 1, Bytes::copy_of(std::string(GENERATE(1U, 70'000U), 'a'))});
   state.machine->before_command = [&](const Command& each, auto&) {
-    if (each.id.index == Index{3}) state.compact();
+    if (each.id.index == Index{3} && state.machine->rows() == 1) state.compact();
   };
   state.apply({encoded(OpenSession{}),
                command,

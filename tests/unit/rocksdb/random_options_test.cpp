@@ -131,6 +131,7 @@ class Run final : base::StateCaller {
     draw_database(dice_, options_);
     is_placed_ = dice_.draws(3, "placed");
     has_errors_ = dice_.draws(2, "file-errors");
+    if (dice_.draws(3, "shared-writes")) reads_one_in_ = 12;
   }
 
   /// Returns what went wrong, or an empty text.
@@ -176,9 +177,9 @@ class Run final : base::StateCaller {
         "fill", "put", "put", "merge", "delete", "single", "clear", "drop", "set", "set"};
     // Some commands meet on a few keys.
     const std::uint64_t key = dice_.below(dice_.below(2) == 0 ? 8 : 1'000);
-    Bytes payload =
-        Bytes::copy_of(verbs.at(dice_.below(verbs.size())) + (" " + std::to_string(key) + " ") +
-                       std::to_string(dice_.below(1'000)));
+    Bytes payload = Bytes::copy_of(
+        verbs.at(dice_.below(verbs.size())) + (" " + std::to_string(key) + " ") +
+        std::to_string(dice_.below(1'000)) + (dice_.below(reads_one_in_) == 0 ? " 1" : " 0"));
     const std::uint64_t index = log_.size() + 1;
     if (options_.sessions) {
       const SessionRequest request = SessionCommand{SessionId{1}, index - 1, index - 1, payload};
@@ -316,6 +317,7 @@ class Run final : base::StateCaller {
   RocksDbOptions options_;
   bool is_placed_ = false;
   bool has_errors_ = false;
+  std::uint64_t reads_one_in_ = 1;  // of the commands
   std::vector<Command> log_;
   std::vector<Bytes> answers_;
   std::uint64_t applied_ = 0;

@@ -68,12 +68,13 @@ class ReadingCommands final : public RocksDbStateMachine {
     std::string verb;
     std::uint64_t first = 0;
     std::uint64_t second = 0;
-    std::istringstream(std::string(command.payload.view())) >> verb >> first >> second;
+    bool reads = true;
+    std::istringstream(std::string(command.payload.view())) >> verb >> first >> second >> reads;
     const std::string index = to_string(command.id.index);
     const std::string key = key_of(first);
-    const std::string set = elements(database, first, command.cluster_time);
-    std::string seen = get(database, key) + set;
-    for (std::uint64_t each = 0; each < 6; ++each)
+    std::string seen;
+    if (reads) seen = get(database, key) + elements(database, first, command.cluster_time);
+    for (std::uint64_t each = 0; reads && each < 6; ++each)
       seen += stream(database, first + each * second);
 
     for (std::uint64_t each = 0; verb == "fill" && each < 150; ++each)

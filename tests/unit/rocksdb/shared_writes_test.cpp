@@ -1,0 +1,157 @@
+// The commands of one apply() share a write, and none of them can tell.
+#include <rocksdb/snapshot.h>
+
+#include "base/parallel_read.hpp"
+#include "unit/rocksdb/lone_database.hpp"
+
+namespace raftkit::test::rocksdb_shared_writes {
+
+using Batch = RocksDbStateMachine::Batch;
+
+std::string plain(const std::string& text) {
+  return std::string(must(encode_plain_command(Bytes::copy_of(text), 5)).view());
+}
+
+/// Reads the key "1" in one of the ways that RocksDB has.
+std::string read_first(rocksdb::DB& db, Batch& batch, int way) {
+  std::string value;
+  const rocksdb::Slice key = "1";
+  rocksdb::PinnableSlice pinned;
+  rocksdb::Status status;
+  std::vector<std::string> values;
+  switch (way) {
+    case 0:
+      return db.Get({}, key, &value).ok() ? value : "";
+    case 1:
+      return batch.GetFromBatchAndDB(&db, {}, key, &value).ok() ? value : "";
+    case 2:
+      batch.MultiGetFromBatchAndDB(
+          &db, {}, db.DefaultColumnFamily(), 1, &key, &pinned, &status, true);
+      return pinned.ToString();
+    case 3:
+      return db.MultiGet({}, {key}, &values).at(0).ok() ? values.at(0) : "";
+    case 4:
+      return db.KeyMayExist({}, key, &value) && db.GetRootDB()->Get({}, key, &value).ok() ? value
+                                                                                          : "";
+    case 5: {
+      rocksdb::ManagedSnapshot snapshot(&db);
+      rocksdb::ReadOptions options;
+      options.snapshot = snapshot.snapshot();
+      return db.Get(options, key, &value).ok() ? value : "";
+    }
+    case 6:
+      return db.MultiGet({}, {key}, &values, nullptr).at(0).ok() ? values.at(0) : "";
+    case 7:
+      db.MultiGet({}, db.DefaultColumnFamily(), 1, &key, &pinned, nullptr, &status);
+      return pinned.ToString();
+    default:
+      const std::unique_ptr<rocksdb::Iterator> row(db.NewIterator({}));
+      row->Seek(key);
+      return row->Valid() ? row->value().ToString() : "";
+  }
+}
+
+/// Returns how many writes the database has had.
+std::uint64_t writes_of(const LoneDatabase& state) {
+  std::map<std::string, std::string> figures;
+  REQUIRE(state.machine->database()->db->GetMapProperty("rocksdb.dbstats", &figures));
+  return std::stoull(figures.at("db.user_writes_by_self"));
+}
+
+std::uint64_t writes_for_100_commands(LoneDatabase& state) {
+  const std::uint64_t before = writes_of(state);
+  state.apply(std::vector<std::string>(100, plain("a")));
+  return writes_of(state) - before;
+}
+
+TEST_CASE("Commands share a write until one of them has read") {
+  LoneDatabase state(RocksDbOptions{});
+  CHECK(writes_for_100_commands(state) == 1);
+  CHECK(state.machine->rows() == 100);
+
+  state.machine->before_command = [&](const Command&, Batch&) {
+    std::jthread([&] { CHECK(base::ParallelRead::pin(*state.machine) != nullptr); });
+  };
+  CHECK(writes_for_100_commands(state) == 1);
+
+  state.machine->before_command = [&](const Command& command, Batch&) {
+    if (command.id.index == Index{250}) CHECK(state.machine->rows() == 249);
+  };
+  CHECK(writes_for_100_commands(state) == 1 + 51);
+  state.compact();
+  CHECK(must(state.crash()) == Index{300});
+}
+
+TEST_CASE("Each kind of read sees the write of the command before, on any thread") {
+  const int way = GENERATE(range(0, 9));
+  const bool has_thread = GENERATE(false, true);
+  const bool pins = GENERATE(false, true);
+  LoneDatabase state(RocksDbOptions{});
+  std::string seen;
+  state.machine->before_command = [&](const Command& command, Batch& batch) {
+    if (command.id.index != Index{2}) return;
+    const auto read = [&] {
+      const auto pin = pins ? state.machine->pin_state_for_thread() : nullptr;
+      return read_first(*state.machine->database()->db, batch, way);
+    };
+    seen = std::async(has_thread ? std::launch::async : std::launch::deferred, read).get();
+  };
+
+  state.apply({plain("first"), plain("second")});
+
+  CAPTURE(way, has_thread, pins);
+  CHECK(seen == "first");
+}
+
+TEST_CASE("A database can be read after its state machine is gone") {
+  LoneDatabase state(RocksDbOptions{});
+  state.apply({plain("first")});
+  const auto open = state.machine->database();
+
+  state.machine.reset();
+
+  Batch batch;
+  CHECK(read_first(*open->db, batch, 0) == "first");
+}
+
+TEST_CASE("A command that throws leaves no write, and those before it keep theirs") {
+  LoneDatabase state(RocksDbOptions{});
+  state.machine->before_command = [](const Command& command, Batch& batch) {
+    if (command.id.index != Index{3}) return;
+    IndexedRows::check(batch.Put("half", "done"));
+    throw std::runtime_error("a bug");
+  };
+
+  CHECK_THROWS(state.apply({plain("a"), plain("b"), plain("c"), plain("d")}));
+
+  CHECK(must(state.machine->applied_index()) == Index{2});
+  CHECK(state.machine->rows() == 2);
+}
+
+TEST_CASE("A command starts again if the write before its read fails, even if it catches that") {
+  LoneDatabase state(RocksDbOptions{});
+  std::vector<std::string> seen;
+  state.machine->before_command = [&](const Command& command, Batch& batch) {
+    if (command.id.index != Index{1}) {
+      try {
+        seen.push_back(read_first(*state.machine->database()->db, batch, 0));
+      } catch (...) {
+        seen.emplace_back("interrupted");
+      }
+      return;
+    }
+    // A flush fails in the background.
+    const auto open = state.machine->database();
+    IndexedRows::check(open->db->Put({}, "other", ""));
+    state.files.is_full = true;
+    CHECK_THROWS(state.compact());
+    state.files.is_full = false;
+  };
+
+  state.apply({plain("first"), plain("second")});
+
+  CHECK(seen == std::vector<std::string>{"interrupted", "first"});
+  CHECK(must(state.machine->applied_index()) == Index{2});
+}
+
+}  // namespace raftkit::test::rocksdb_shared_writes
