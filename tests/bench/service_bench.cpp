@@ -5,7 +5,6 @@
 //   service-bench GROUPS CALLERS COMMAND ANSWER        one cell; the last two are bytes
 //   service-bench memory                               writes and reads 2 GiB on one host
 //   service-bench routed                               a host without a replica against the leader
-//   service-bench watches                              commands beside 1,000 watches, and without
 //   service-bench backup                               how long the writes pause for a backup
 #include <algorithm>
 #include <atomic>
@@ -219,34 +218,6 @@ void compare_routes() {
   }
 }
 
-/// No command concerns the watches.
-void compare_watches() {
-  for (const std::uint64_t groups : {1U, 48U}) {
-    for (const std::size_t callers : {1U, 64U}) {
-      Hosts hosts(3, {groups, callers, 100, 100, true}, true);
-      std::array<double, 2> costs = {};
-      std::array<std::chrono::duration<double>, 2> times = {};
-      for (std::size_t round = 0; round < 8; ++round) {
-        const std::stop_source stop;
-        for (std::uint64_t key = 0; key < round % 2 * 1'000; ++key) {
-          hosts.replica(key).watch(Bytes::copy_of("w" + std::to_string(key)),
-                                   {},
-                                   {.stop = stop.get_token()},
-                                   [](const auto&) {});
-        }
-        std::this_thread::sleep_for(std::chrono::seconds(round == 0 ? 10 : 3));
-        const auto began = std::chrono::steady_clock::now();
-        costs.at(round % 2) += hosts.run(callers == 1 ? 1'500 : 15'000);
-        times.at(round % 2) += std::chrono::steady_clock::now() - began;
-        std::stop_source(stop).request_stop();
-      }
-      std::cout << groups << " groups, " << callers << " callers: " << std::fixed
-                << std::setprecision(2) << costs[1] / costs[0] << " times the CPU time, "
-                << times[1] / times[0] << " times as long" << std::endl;
-    }
-  }
-}
-
 /// Each figure is the median of three rounds. One process has too few descriptors for 3,000
 /// databases.
 void compare_backups() {
@@ -303,7 +274,6 @@ void fill_memory() {
 void run(const std::vector<std::string>& words) {
   if (words == std::vector<std::string>{"memory"}) return fill_memory();
   if (words == std::vector<std::string>{"routed"}) return compare_routes();
-  if (words == std::vector<std::string>{"watches"}) return compare_watches();
   if (words == std::vector<std::string>{"backup"}) return compare_backups();
   std::cout << "  groups callers command  answer    Node us Service us      ratio\n";
   if (!words.empty())

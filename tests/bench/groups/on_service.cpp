@@ -3,71 +3,46 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
-#include <cstring>
+#include <cmath>
 #include <ctime>
-#include <random>
+#include <latch>
+#include <numeric>
+#include <rocksdb/table.h>
 #include <sstream>
 #include <unistd.h>
 
-#include "raftkit/rocksdb.hpp"
 #include "raftkit/service.hpp"
 
 #include "bench/groups/replicas.hpp"
+#include "bench/groups/stores.hpp"
 
 namespace raftkit::bench {
 
 namespace {
 
-constexpr std::size_t kKeyBytes = 8;
-constexpr std::size_t kCommandBytes = 256;
+using Clock = std::chrono::steady_clock;
 
-struct Call {
-  std::uint64_t key = 0;
-  Bytes bytes;  // They begin with the key, and do not compress.
-};
+constexpr std::size_t kSmallPoolBytes = std::size_t{64} << 20;
 
-Call draw_call(std::size_t size) {
-  constexpr std::uint64_t keys = 100'000;
-  thread_local std::minstd_rand random(std::random_device{}());
-  thread_local const std::vector<std::byte> noise = [] {
-    std::vector<std::byte> bytes(keys + kCommandBytes);
-    std::ranges::generate(bytes, [] { return static_cast<std::byte>(random()); });
-    return bytes;
-  }();
-  const std::uint64_t key = random() % keys;
-  return {key, Bytes::build(size, [&](std::span<std::byte> bytes) {
-            std::memcpy(bytes.data(), &noise[random() % keys], size);
-            std::memcpy(bytes.data(), &key, kKeyBytes);
-          })};
+bool has(const std::string& kind, const std::string& feature) {
+  return kind.find("+" + feature) != std::string::npos;
+}
+
+std::uint64_t microseconds_since(Clock::time_point began) {
+  return static_cast<std::uint64_t>((Clock::now() - began) / std::chrono::microseconds(1));
 }
 
 std::uint64_t cpu_microseconds() {
   return static_cast<std::uint64_t>(std::clock()) * 1'000'000 / CLOCKS_PER_SEC;
 }
 
-class Store final : public RocksDbStateMachine {
- public:
-  using RocksDbStateMachine::RocksDbStateMachine;
-
-  [[nodiscard]] Result<Bytes> answer_query(const Bytes& key) const override {
-    std::string value;
-    check(database()->db->Get({}, key.view(), &value));
-    return Bytes::copy_of(value);
-  }
-
- private:
-  Bytes apply_command(const Command& command, const Database& /*database*/, Batch& batch) override {
-    check(batch.Put(command.payload.view().substr(0, kKeyBytes), command.payload.view()));
-    return {};
-  }
-};
-
 std::unique_ptr<StateMachine> make_machine(const std::string& kind, const StateMachineHome& home) {
   RocksDbOptions rocks;
-  if (kind.ends_with("+versions"))
-    rocks.versions = {.newest = 1, .of = [](const Bytes&) { return 0U; }};
+  static const RocksDbPool small_pool(kSmallPoolBytes);
+  if (has(kind, "small-pool")) rocks.pool = small_pool;
+  if (has(kind, "versions")) rocks.versions = {.newest = 1, .of = [](const Bytes&) { return 0U; }};
   if (kind.starts_with("idle")) return std::make_unique<IdleMachine>(rocks.versions);
-  return std::make_unique<Store>(home, rocks);
+  return std::make_unique<Store>(home, rocks, kind);
 }
 
 /// Each caller waits for one answer before it calls a random group again. Thread-safe.
@@ -76,7 +51,8 @@ class RoutedCallers {
   RoutedCallers(const Service& service, std::uint64_t groups)
       : service_(service), groups_(groups) {}
 
-  void start(std::size_t callers, bool are_queries, std::int64_t calls) {
+  void start(std::size_t callers, bool are_queries, std::int64_t calls, Values values) {
+    values_ = {are_queries ? kKeyBytes : values.bytes, values.keys};
     are_queries_ = are_queries;
     left_ = calls;
     running_ = callers;
@@ -91,18 +67,33 @@ class RoutedCallers {
 
   [[nodiscard]] std::uint64_t answers() const { return answers_; }
   [[nodiscard]] std::uint64_t failures() const { return failures_; }
+  /// Returns the microseconds within which that share of the calls since forget_latencies() ended.
+  [[nodiscard]] std::uint64_t latency(double share) const {
+    double left = share * std::accumulate(latencies_.begin(), latencies_.end(), 0.0);
+    double bucket = 0.5;
+    for (const auto& count : latencies_) {
+      if ((left -= count) <= 0) break;
+      ++bucket;
+    }
+    return static_cast<std::uint64_t>(std::exp2(bucket / kBucketsPerDoubling));
+  }
+  void forget_latencies() { std::ranges::fill(latencies_, 0U); }
 
  private:
+  static constexpr std::size_t kBucketsPerDoubling = 16;
+
   void call_next() {
     if (--left_ < 0) {
       --running_;
       return running_.notify_all();
     }
-    const auto done = [this](const auto& outcome) {
+    const auto done = [this, began = Clock::now()](const auto& outcome) {
+      const double doublings = std::log2(1 + microseconds_since(began));
+      ++latencies_.at(static_cast<std::size_t>(doublings * kBucketsPerDoubling));
       ++(outcome ? answers_ : failures_);
       call_next();
     };
-    Call call = draw_call(are_queries_ ? kKeyBytes : kCommandBytes);
+    Call call = draw_call(values_);
     const Replica replica = service_.replica(GroupId{call.key % groups_});
     are_queries_ ? replica.query(std::move(call.bytes), {}, done)
                  : replica.propose(std::move(call.bytes), {}, done);
@@ -115,12 +106,55 @@ class RoutedCallers {
   std::atomic<std::size_t> running_ = 0;
   std::atomic<std::uint64_t> answers_ = 0;
   std::atomic<std::uint64_t> failures_ = 0;
+  std::array<std::atomic<std::uint32_t>, 40 * kBucketsPerDoubling> latencies_{};
+  Values values_;
 };
 
-/// Returns the CPU time that RocksDB alone needs for the writes of so many commands.
-std::uint64_t write_bare(const ProcessOptions& options, std::uint64_t commands) {
+/// Follows the changes of one key for ever.
+void follow(const Replica& replica, const Bytes& key, const Bytes& known) {
+  replica.watch(key, known, {}, [replica, key, known](const Result<Bytes>& next) {
+    follow(replica, key, next ? *next : known);
+  });
+}
+
+void start_watches(const Service& service,
+                   std::uint64_t groups,
+                   std::uint64_t count,
+                   std::uint64_t keys) {
+  while (count-- > 0) {
+    const auto [number, key] = draw_call({kKeyBytes, keys});
+    follow(service.replica(GroupId{number % groups}), key, {});
+  }
+}
+
+/// Returns the microseconds until each group has applied a command.
+std::uint64_t probe(const Service& service, std::uint64_t groups) {
+  const auto began = Clock::now();
+  std::latch open(static_cast<std::ptrdiff_t>(groups));
+  for (std::uint64_t group = 0; group < groups; ++group) {
+    const auto done = [&open](const Result<ProposeResult>& outcome) {
+      static_cast<void>(value_or_give_up(outcome));
+      open.count_down();
+    };
+    service.replica(GroupId{group}).propose(draw_call({kKeyBytes, 1}).bytes, {}, done);
+  }
+  open.wait();
+  return microseconds_since(began);
+}
+
+/// Returns the CPU time that RocksDB alone needs for the writes of so many commands, after it has
+/// got as many before. It has the cache and the memtables that the pool would give it.
+std::uint64_t write_bare(const std::string& kind,
+                         const ProcessOptions& options,
+                         std::uint64_t commands,
+                         Values values) {
+  const std::size_t pool = has(kind, "small-pool") ? kSmallPoolBytes : RocksDbPool::kDefaultBytes;
+  rocksdb::BlockBasedTableOptions tables;
+  tables.block_cache = rocksdb::NewLRUCache(pool / 8 * 3);
   rocksdb::Options creating;
-  creating.create_if_missing = true;
+  creating.create_if_missing = creating.avoid_flush_during_shutdown = true;
+  creating.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
+  creating.write_buffer_size = std::min<std::size_t>(pool / 16 * 3 / options.groups, 24 << 20);
   std::vector<std::unique_ptr<rocksdb::DB>> databases(options.groups);
   for (std::size_t group = 0; group < databases.size(); ++group) {
     const std::string path = options.directory + ".bare" + std::to_string(group);
@@ -134,11 +168,14 @@ std::uint64_t write_bare(const ProcessOptions& options, std::uint64_t commands) 
   }
   rocksdb::WriteOptions unlogged;
   unlogged.disableWAL = true;
-  const std::uint64_t began = cpu_microseconds();
-  for (std::uint64_t done = 0; done < commands; ++done) {
-    const auto [key, bytes] = draw_call(kCommandBytes);
-    Store::check(databases[key % databases.size()]->Put(
-        unlogged, bytes.view().substr(0, kKeyBytes), bytes.view()));
+  std::uint64_t began = 0;
+  for (std::uint64_t done = 0; done < 2 * commands; ++done) {
+    if (done == commands) began = cpu_microseconds();
+    const auto [number, bytes] = draw_call(values);
+    rocksdb::DB& database = *databases[number % databases.size()];
+    const std::string_view key = bytes.view().substr(0, kKeyBytes);
+    if (std::string old; has(kind, "reads")) Store::check(database.Get({}, key, &old));
+    Store::check(database.Put(unlogged, key, bytes.view()));
   }
   return cpu_microseconds() - began;
 }
@@ -175,26 +212,40 @@ void answer_overview(const Service& service) {
 }
 
 /// The commands are those of member.cpp, except for these:
+///   values BYTES KEYS            sets what the later commands write
 ///   load CALLERS QUERIES CALLS   starts a load of so many calls, which are queries with 1
+///   watch COUNT                  starts so many watches of random keys
+///   latencies                    answers with those of the calls since the last such command
+///   probe                        answers when each group has applied a command
 ///   bare COMMANDS                answers with the CPU time of their writes without raftkit
 ///   mark                         has Callgrind write its counts; see commit_cost.py
 void serve(const std::string& kind, const ProcessOptions& options) {
   const Service service = start_service(kind, options);
   RoutedCallers callers(service, options.groups);
+  Values values{256, 100'000};
   for (std::string line; std::getline(std::cin, line);) {
     std::istringstream words(line);
     std::string name;
     std::array<std::uint64_t, 3> numbers{};
     words >> name >> numbers[0] >> numbers[1] >> numbers[2];
+    if (name == "values") values = {numbers[0], numbers[1]};
     if (name == "load")
-      callers.start(numbers[0], numbers[1] != 0, static_cast<std::int64_t>(numbers[2]));
+      callers.start(numbers[0], numbers[1] != 0, static_cast<std::int64_t>(numbers[2]), values);
+    if (name == "watch") start_watches(service, options.groups, numbers[0], values.keys);
     if (name == "finish" && numbers[0] != 0) callers.halt();
     if (name == "finish") callers.wait();
     if (name == "mark") ::getpgrp();
     if (name == "overview") {
       answer_overview(service);
+    } else if (name == "latencies") {
+      answer({{"p50_us", callers.latency(0.5)}, {"p99_us", callers.latency(0.99)}});
+      callers.forget_latencies();
+    } else if (name == "probe") {
+      answer({{"took_us", probe(service, options.groups)}});
+    } else if (name == "bare") {
+      answer({{"cpu_us", write_bare(kind, options, numbers[0], values)}});
     } else {
-      answer({{"cpu_us", name == "bare" ? write_bare(options, numbers[0]) : cpu_microseconds()},
+      answer({{"cpu_us", cpu_microseconds()},
               {"commits", callers.answers()},
               {"failures", callers.failures()}});
     }
@@ -211,7 +262,7 @@ int main(int argc, char** argv) try {
   if (words.size() < 5) {
     raftkit::bench::give_up(
         "service_costs.py starts this program. The arguments are:\n"
-        "idle|rocksdb[+versions] NUMBER GROUPS DIRECTORY FIRST_PORT");
+        "idle|rocksdb[+versions][+reads][+timers][+small-pool] NUMBER GROUPS DIRECTORY FIRST_PORT");
   }
   raftkit::bench::serve(words[0],
                         {.number = std::stoull(words[1]),
