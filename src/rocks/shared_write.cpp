@@ -8,39 +8,41 @@
 
 namespace raftkit::rocks {
 
-void SharedWrite::add(const rocksdb::WriteBatch& batch,
-                      Position position,
-                      std::uint64_t cluster_time) {
-  if (data_.empty()) {
-    data_.reserve(std::max(last_bytes_, batch.GetDataSize()));
-    data_.resize(kBatchHeaderBytes);
+void SharedWrite::add(rocksdb::WriteBatch& batch, Position position, std::uint64_t cluster_time) {
+  if (data_.empty() && batch.GetDataSize() >= kMostBytes) {
+    complete_.emplace(std::move(batch));
+  } else {
+    if (data_.empty()) {
+      data_.reserve(std::max(last_bytes_, batch.GetDataSize()));
+      data_.resize(kBatchHeaderBytes);
+    }
+    data_.append(batch.Data(), kBatchHeaderBytes);
+    count_ += batch.Count();
   }
-  data_.append(batch.Data(), kBatchHeaderBytes);
-  count_ += batch.Count();
   position_ = position;
   cluster_time_ = cluster_time;
 }
 
 bool SharedWrite::is_due() const {
-  constexpr std::size_t most_bytes = std::size_t{128} << 10;
-  return is_over_ || data_.size() >= most_bytes;
+  return is_over_ || complete_ || data_.size() >= kMostBytes;
 }
 
 Result<void> SharedWrite::store(Memtables& memtables) {
-  if (data_.empty()) return {};
-  for (std::size_t at = 0; at < sizeof(count_); ++at)
-    data_[kBatchHeaderBytes - sizeof(count_) + at] = static_cast<char>(count_ >> (8 * at));
-  last_bytes_ = data_.size();
-  rocksdb::WriteBatch batch(std::exchange(data_, {}));
-  auto written = memtables.write(batch, position_, cluster_time_);
-  if (written) count_ = 0;
-  if (!written) data_ = batch.Data();
+  if (!data_.empty()) {
+    for (std::size_t at = 0; at < sizeof(count_); ++at)
+      data_[kBatchHeaderBytes - sizeof(count_) + at] = static_cast<char>(count_ >> (8 * at));
+    last_bytes_ = std::min(data_.size(), kMostBytes);
+    complete_.emplace(std::exchange(data_, {}));
+  }
+  auto written = complete_ ? memtables.write(*complete_, position_, cluster_time_) : Result<void>();
+  if (written) discard();
   return written;
 }
 
 void SharedWrite::discard() {
   data_.clear();
   count_ = 0;
+  complete_.reset();
 }
 
 void SharedWrite::set_command(Memtables* memtables) {

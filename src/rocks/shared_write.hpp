@@ -18,11 +18,11 @@ namespace raftkit::rocks {
 /// Owner: the state machine's thread, except for is_over() and before_read().
 class SharedWrite {
  public:
-  /// Adds the writes that lead to `position`.
-  void add(const rocksdb::WriteBatch& batch, Position position, std::uint64_t cluster_time);
+  /// Adds the writes that lead to `position`. It may move from `batch`.
+  void add(rocksdb::WriteBatch& batch, Position position, std::uint64_t cluster_time);
   /// Returns whether store() must come before the next command.
   [[nodiscard]] bool is_due() const;
-  /// Makes one attempt, and keeps the writes if it fails.
+  /// Makes one attempt, and keeps the writes if it fails. Nothing may be added to them then.
   [[nodiscard]] Result<void> store(Memtables& memtables);
   void discard();
 
@@ -35,10 +35,13 @@ class SharedWrite {
   void before_read();
 
  private:
+  static constexpr std::size_t kMostBytes = std::size_t{128} << 10;
+
   void set_command(Memtables* memtables);
 
   std::string data_;  // in the format of a batch, but without its count
   std::uint32_t count_ = 0;
+  std::optional<rocksdb::WriteBatch> complete_;  // in place of those two
   Position position_;
   std::uint64_t cluster_time_ = 0;
   std::size_t last_bytes_ = 0;
