@@ -24,10 +24,6 @@ using Clock = std::chrono::steady_clock;
 
 constexpr std::size_t kSmallPoolBytes = std::size_t{64} << 20;
 
-bool has(const std::string& kind, const std::string& feature) {
-  return kind.find("+" + feature) != std::string::npos;
-}
-
 std::uint64_t microseconds_since(Clock::time_point began) {
   return static_cast<std::uint64_t>((Clock::now() - began) / std::chrono::microseconds(1));
 }
@@ -90,7 +86,8 @@ class RoutedCallers {
     const auto done = [this, began = Clock::now()](const auto& outcome) {
       const double doublings = std::log2(1 + microseconds_since(began));
       ++latencies_.at(static_cast<std::size_t>(doublings * kBucketsPerDoubling));
-      ++(outcome ? answers_ : failures_);
+      if (++(outcome ? answers_ : failures_) == 1 && !outcome)
+        std::cerr << "A call has failed: " + outcome.error().message() + "\n";
       call_next();
     };
     Call call = draw_call(values_);
@@ -142,8 +139,8 @@ std::uint64_t probe(const Service& service, std::uint64_t groups) {
   return microseconds_since(began);
 }
 
-/// Returns the CPU time that RocksDB alone needs for the writes of so many commands, after it has
-/// got as many before. It has the cache and the memtables that the pool would give it.
+/// Returns the CPU time that RocksDB alone needs for so many commands, after it has got as many
+/// before. It has the cache and the memtables that the pool would give it.
 std::uint64_t write_bare(const std::string& kind,
                          const ProcessOptions& options,
                          std::uint64_t commands,
@@ -168,14 +165,22 @@ std::uint64_t write_bare(const std::string& kind,
   }
   rocksdb::WriteOptions unlogged;
   unlogged.disableWAL = true;
+  const Commands work(kind);
+  Commands::Batch batch;
+  const auto write = [&](rocksdb::DB& database, const Bytes& command, std::uint64_t now) {
+    work.apply(command.view(), now, database, batch);
+    Store::check(database.Write(unlogged, batch.GetWriteBatch()));
+    batch.Clear();
+  };
   std::uint64_t began = 0;
   for (std::uint64_t done = 0; done < 2 * commands; ++done) {
     if (done == commands) began = cpu_microseconds();
     const auto [number, bytes] = draw_call(values);
     rocksdb::DB& database = *databases[number % databases.size()];
-    const std::string_view key = bytes.view().substr(0, kKeyBytes);
-    if (std::string old; has(kind, "reads")) Store::check(database.Get({}, key, &old));
-    Store::check(database.Put(unlogged, key, bytes.view()));
+    const std::uint64_t now = done / 20;  // milliseconds
+    const auto timed = done % 20 == 0 ? work.next_timed(database) : std::nullopt;
+    if (timed && timed->at <= now) write(database, timed->command, now);
+    write(database, bytes, now);
   }
   return cpu_microseconds() - began;
 }

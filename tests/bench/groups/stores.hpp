@@ -39,56 +39,56 @@ inline Call draw_call(Values values) {
           })};
 }
 
-/// Stores each command under its key. With "+reads" in `kind`, it reads the old value first. With
-/// "+timers", it also keeps a deadline 100 ms ahead for each command, and deletes those that are
-/// due.
-class Store final : public RocksDbStateMachine {
- public:
-  Store(const StateMachineHome& home, const RocksDbOptions& options, const std::string& kind)
-      : RocksDbStateMachine(home, options),
-        reads_(kind.find("+reads") != std::string::npos),
-        has_timers_(kind.find("+timers") != std::string::npos) {}
+/// Returns whether the name of a state machine, such as "rocksdb+reads", has that feature.
+inline bool has(const std::string& kind, const std::string& feature) {
+  return kind.find("+" + feature) != std::string::npos;
+}
 
-  [[nodiscard]] Result<Bytes> answer_query(const Bytes& key) const override {
-    return Bytes::copy_of(get(*database(), key.view()));
+/// Stores each command under its key. With "+reads", it reads the old value first. With "+timers",
+/// it also keeps a deadline 100 ms ahead for each command, and deletes those that are due.
+class Commands {
+ public:
+  using Batch = RocksDbStateMachine::Batch;
+
+  explicit Commands(const std::string& kind)
+      : reads_(has(kind, "reads")), has_timers_(has(kind, "timers")) {}
+
+  [[nodiscard]] static std::string get(rocksdb::DB& database, std::string_view key) {
+    std::string value;
+    check(database.Get({}, key, &value));
+    return value;
   }
-  [[nodiscard]] std::optional<TimedCommand> next_timed_command() const override {
-    const std::string next = has_timers_ ? get(*database(), "next") : "";
+  [[nodiscard]] std::optional<TimedCommand> next_timed(rocksdb::DB& database) const {
+    const std::string next = has_timers_ ? get(database, "next") : "";
     if (next.empty()) return std::nullopt;
     return TimedCommand{std::stoull(next), Bytes::copy_of("due")};
   }
+  void apply(std::string_view command,
+             std::uint64_t now,
+             rocksdb::DB& database,
+             Batch& batch) const {
+    if (command == "due") return expire(now, database, batch);
+    const std::string_view key = command.substr(0, kKeyBytes);
+    if (reads_) static_cast<void>(get(database, key));
+    check(batch.Put(key, command));
+    if (!has_timers_) return;
+    const std::string at = digits(now + 100);
+    check(batch.Put("timer/" + at + std::string(key), ""));
+    if (get(database, "next").empty()) check(batch.Put("next", at));
+  }
 
  private:
-  static std::string get(const Database& database, std::string_view key) {
-    std::string value;
-    check(database.db->Get({}, key, &value));
-    return value;
-  }
+  static void check(const rocksdb::Status& status) { RocksDbStateMachine::check(status); }
   static std::string digits(std::uint64_t time) {
     const std::string text = std::to_string(time);
     return std::string(20 - text.size(), '0') + text;
   }
 
-  Bytes apply_command(const Command& command, const Database& database, Batch& batch) override {
-    if (command.payload.view() == "due") {
-      expire(command.cluster_time, database, batch);
-      return {};
-    }
-    const std::string_view key = command.payload.view().substr(0, kKeyBytes);
-    if (reads_) static_cast<void>(get(database, key));
-    check(batch.Put(key, command.payload.view()));
-    if (!has_timers_) return {};
-    const std::string at = digits(command.cluster_time + 100);
-    check(batch.Put("timer/" + at + std::string(key), ""));
-    if (get(database, "next").empty()) check(batch.Put("next", at));
-    return {};
-  }
-
-  static void expire(std::uint64_t now, const Database& database, Batch& batch) {
+  static void expire(std::uint64_t now, rocksdb::DB& database, Batch& batch) {
     const rocksdb::Slice end = "timer0";
     rocksdb::ReadOptions options;
     options.iterate_upper_bound = &end;
-    const std::unique_ptr<rocksdb::Iterator> row(database.db->NewIterator(options));
+    const std::unique_ptr<rocksdb::Iterator> row(database.NewIterator(options));
     const std::string due = digits(now);
     check(batch.Delete("next"));
     for (row->Seek("timer/" + get(database, "next")); row->Valid(); row->Next()) {
@@ -104,6 +104,27 @@ class Store final : public RocksDbStateMachine {
 
   bool reads_;
   bool has_timers_;
+};
+
+class Store final : public RocksDbStateMachine {
+ public:
+  Store(const StateMachineHome& home, const RocksDbOptions& options, const std::string& kind)
+      : RocksDbStateMachine(home, options), commands_(kind) {}
+
+  [[nodiscard]] Result<Bytes> answer_query(const Bytes& key) const override {
+    return Bytes::copy_of(Commands::get(*database()->db, key.view()));
+  }
+  [[nodiscard]] std::optional<TimedCommand> next_timed_command() const override {
+    return commands_.next_timed(*database()->db);
+  }
+
+ private:
+  Bytes apply_command(const Command& command, const Database& database, Batch& batch) override {
+    commands_.apply(command.payload.view(), command.cluster_time, *database.db, batch);
+    return {};
+  }
+
+  Commands commands_;
 };
 
 }  // namespace raftkit::bench
