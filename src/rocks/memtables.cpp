@@ -197,11 +197,6 @@ void Memtables::note_sealed() {
   sealed_up_to_ = applied_;
 }
 
-Position Memtables::position() {
-  const Lock lock(pool_->mutex_);
-  return applied_;
-}
-
 bool Memtables::has_unsealed_writes() {
   const Lock lock(pool_->mutex_);
   return open_bytes_ > 0;

@@ -44,8 +44,6 @@ class Memtables final : private OpenDatabase::Observer {
   [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch,
                                    Position applied,
                                    std::uint64_t cluster_time);
-  /// Returns the position of the last write.
-  [[nodiscard]] Position position();
   /// Returns whether a sync would begin another flush.
   [[nodiscard]] bool has_unsealed_writes();
   /// Makes all writes so far durable.

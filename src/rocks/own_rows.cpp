@@ -11,7 +11,8 @@ namespace raftkit::rocks {
 namespace {
 
 constexpr const char* kAppliedKey = "applied";
-constexpr char kJournalMark = '+';
+constexpr char kJournalMark = '*';
+constexpr char kMarkOfFormat2 = '+';  // Each row of its journal is one note.
 constexpr std::string_view kJournalPrefix = "journal";
 constexpr const char* kAfterJournal = "k";
 constexpr const char* kAfterSessions = "t";
@@ -20,7 +21,7 @@ constexpr std::size_t kIndexBytes = 8;
 /// A start reads the whole journal. A fold writes at most two rows for each unanswered command, so
 /// it must be much rarer than a session has such commands.
 constexpr std::size_t kMostJournalBytes = std::size_t{1} << 20;
-constexpr std::size_t kBytesPerRow = 96;
+constexpr std::size_t kBytesPerNote = 96;
 
 class JournalKey {
  public:
@@ -47,6 +48,7 @@ class JournalKey {
 struct Base {
   Index index;
   bool has_journal = false;
+  bool has_format_2 = false;
 };
 
 rocksdb::ReadOptions reading(rocksdb::ReadTier tier) {
@@ -61,7 +63,8 @@ Result<Base> read_base(const OpenDatabase& database,
   const auto status = database.db->Get(reading(tier), database.own(), kAppliedKey, &text);
   if (status.IsNotFound()) return Base();
   if (auto found = result_of(status); !found) return std::move(found).error();
-  Base base{{}, text.ends_with(kJournalMark)};
+  Base base{.index = {}, .has_format_2 = text.ends_with(kMarkOfFormat2)};
+  base.has_journal = base.has_format_2 || text.ends_with(kJournalMark);
   if (base.has_journal) text.pop_back();
   std::from_chars(text.data(), std::to_address(text.end()), base.index.value);
   if (text == to_string(base.index)) return base;
@@ -143,19 +146,38 @@ Result<void> OwnRows::load(const OpenDatabase& database) {
   });
   position_ = {base->index};
   journal_bytes_ = 0;
+  notes_ = {};
   if (loaded && base->has_journal && rows->status().ok()) {
     for (rows->Seek(kJournalPrefix); loaded && is_in_journal(*rows); rows->Next()) {
-      const Bytes note = Bytes::copy_of(rows->value().ToStringView());
       position_ = {JournalKey::index_of(rows->key()), false};
-      journal_bytes_ += note.size() + kBytesPerRow;
-      if (!note.empty()) loaded = sessions_.repeat(position_.index, note);
+      const std::string_view row = rows->value().ToStringView();
+      if (row.empty()) continue;
+      loaded =
+          base->has_format_2 ? sessions_.repeat(position_.index, Bytes::copy_of(row)) : repeat(row);
     }
+    // Two formats must not meet in one journal, so the next write is a fold.
+    if (base->has_format_2) journal_bytes_ = kMostJournalBytes;
     if (position_.is_folded) loaded = missing_journal(database);
     tell_clock();
   }
   loaded = outcome_of(*rows, loaded);
   is_in_step_ = loaded.has_value();
   return loaded;
+}
+
+Result<void> OwnRows::repeat(std::string_view notes) {
+  base::ProtoReader reader(notes);
+  Index index;
+  while (const auto field = reader.next()) {
+    if (*field == 1) {
+      index = Index{reader.number()};
+      continue;
+    }
+    journal_bytes_ += reader.text().size() + kBytesPerNote;
+    if (auto done = sessions_.repeat(index, Bytes::copy_of(reader.text())); !done) return done;
+  }
+  if (reader.failed()) return Error(Errc::corrupt_data, "a row of the journal is malformed");
+  return {};
 }
 
 // --- writing
@@ -166,18 +188,33 @@ OwnRows::Applied OwnRows::apply(const Command& command,
   return sessions_.apply(command, carry_out);
 }
 
+/// A large answer would be written twice, so it begins no journal.
+void OwnRows::note(Index index, Applied request) {
+  constexpr std::size_t large_answer_bytes = 1'024;
+  if (journal_bytes_ == 0 && request.answer.size() > large_answer_bytes)
+    journal_bytes_ = kMostJournalBytes;
+  if (!is_fold_due()) {
+    const Bytes note = sessions::StoredTable::note_of(std::move(request));
+    notes_.always_varint(1, index.value);
+    notes_.always_text(2, note.view());
+    journal_bytes_ += note.size() + kBytesPerNote;
+  }
+  is_in_step_ = true;
+}
+
+bool OwnRows::is_fold_due() const {
+  return journal_bytes_ >= kMostJournalBytes;
+}
+
+/// A command that is under way has changed the sessions, which a fold must not store. But the write
+/// before it was a fold if one was due, and without sessions no command changes them.
 Result<Position> OwnRows::complete(const OpenDatabase& database,
                                    rocksdb::WriteBatch& batch,
-                                   Index index,
-                                   std::optional<Applied> request) {
-  constexpr std::size_t large_answer_bytes = 1'024;
-  // A large answer would be written twice.
-  const bool needs_no_journal = !request || request->answer.size() > large_answer_bytes;
-  if (position_.is_folded ? needs_no_journal : journal_bytes_ >= kMostJournalBytes)
-    return fold(database, batch, index);
-  const Bytes note = request ? sessions::StoredTable::note_of(*std::move(request)) : Bytes();
-  journal_bytes_ += note.size() + kBytesPerRow;
-  auto status = batch.Put(database.own(), JournalKey(index).slice(), note.view());
+                                   Index index) {
+  const std::string& notes = notes_.bytes();
+  if (is_fold_due() || (position_.is_folded && notes.empty())) return fold(database, batch, index);
+  if (notes.empty()) journal_bytes_ += kBytesPerNote;
+  auto status = batch.Put(database.own(), JournalKey(index).slice(), notes);
   if (status.ok() && position_.is_folded)
     status = batch.Put(database.own(), kAppliedKey, to_string(position_.index) + kJournalMark);
   if (!status.ok()) return result_of(status).error();
@@ -202,7 +239,7 @@ Result<Position> OwnRows::fold(const OpenDatabase& database,
 
 void OwnRows::on_written(Position position) {
   position_ = position;
-  is_in_step_ = true;
+  notes_ = base::ProtoWriter(notes_.take());
   if (!position.is_folded) return;
   journal_bytes_ = 0;
   sessions_.on_stored();

@@ -6,6 +6,7 @@
 #include <memory>
 #include <span>
 
+#include "base/protobuf_wire.hpp"
 #include "rocks/open_database.hpp"
 #include "sessions/stored_table.hpp"
 
@@ -23,8 +24,8 @@ struct Position {
   friend auto operator<=>(const Position&, const Position&) = default;
 };
 
-/// RocksDB may flush after any write, so each command's write must also bring the index and the
-/// sessions up to date. That would take four rows. Instead, a command appends one row to a
+/// RocksDB may flush after any write, so each write must also bring the index and the
+/// sessions up to date. That would take two rows per command. Instead, a write appends one row to a
 /// *journal*. From time to time, a *fold* replaces the journal with its net effect. A folded
 /// database has the format of raftkit 0.6.0. Owner: the state machine's thread.
 class OwnRows {
@@ -46,7 +47,7 @@ class OwnRows {
 
   [[nodiscard]] Result<void> load(const OpenDatabase& database);
   [[nodiscard]] Position position() const { return position_; }
-  /// Returns false from apply() until on_written() or load(), and so after an exception.
+  /// Returns false from apply() until note() or load(), and so after an exception.
   [[nodiscard]] bool is_in_step() const { return is_in_step_; }
   /// Returns the records of the sessions that only the journal has.
   [[nodiscard]] SessionRecords unfolded() const { return sessions_.changes(); }
@@ -55,21 +56,28 @@ class OwnRows {
   void tell_clock() const { sessions_.tell_clock(); }
   [[nodiscard]] std::uint64_t cluster_time() const { return sessions_.cluster_time(); }
 
-  /// Adds a row of the journal or a fold to the writes of the entry at `index`. `request` is empty
-  /// for an entry that no session has seen. on_written() must get the result.
+  /// The request at `index` is part of the next write.
+  void note(Index index, Applied request);
+  /// Returns whether the next write must follow before another apply().
+  [[nodiscard]] bool is_fold_due() const;
+  /// The writes of the noted requests are lost, so load() must follow.
+  void lose_step() { is_in_step_ = false; }
+
+  /// Adds a row of the journal or a fold to the writes of the entries up to `index`. on_written()
+  /// must get the result.
   [[nodiscard]] Result<Position> complete(const OpenDatabase& database,
                                           rocksdb::WriteBatch& batch,
-                                          Index index,
-                                          std::optional<Applied> request);
+                                          Index index);
   [[nodiscard]] Result<Position> fold(const OpenDatabase& database,
                                       rocksdb::WriteBatch& batch,
                                       Index index) const;
   void on_written(Position position);
-  /// A write that on_written() has counted on is lost, so load() must follow.
-  void lose_step() { is_in_step_ = false; }
 
  private:
+  [[nodiscard]] Result<void> repeat(std::string_view notes);
+
   sessions::StoredTable sessions_;
+  base::ProtoWriter notes_;  // for the next row
   Position position_;
   std::size_t journal_bytes_ = 0;
   bool is_in_step_ = true;

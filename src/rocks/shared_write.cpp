@@ -4,57 +4,67 @@
 #include <stdexcept>
 #include <utility>
 
+#include "base/no_throw.hpp"
 #include "rocks/batch.hpp"
 
 namespace raftkit::rocks {
 
-void SharedWrite::add(rocksdb::WriteBatch& batch, Position position, std::uint64_t cluster_time) {
+void SharedWrite::add(rocksdb::WriteBatch& batch, Index index, std::uint64_t cluster_time) {
   if (data_.empty() && batch.GetDataSize() >= kMostBytes) {
-    complete_.emplace(std::move(batch));
+    whole_.emplace(std::move(batch));
   } else {
     if (data_.empty()) {
-      data_.reserve(std::max(last_bytes_, batch.GetDataSize()));
+      constexpr std::size_t own_row_bytes = 128;
+      data_.reserve(std::max(last_bytes_, batch.GetDataSize() + own_row_bytes));
       data_.resize(kBatchHeaderBytes);
     }
     data_.append(batch.Data(), kBatchHeaderBytes);
     count_ += batch.Count();
   }
-  position_ = position;
+  index_ = index;
   cluster_time_ = cluster_time;
 }
 
 bool SharedWrite::is_due() const {
-  return is_over_ || complete_ || data_.size() >= kMostBytes;
+  return is_over_ || whole_ || data_.size() >= kMostBytes;
 }
 
-Result<void> SharedWrite::store(Memtables& memtables) {
+Result<void> SharedWrite::store(const Target& target) {
   if (!data_.empty()) {
     for (std::size_t at = 0; at < sizeof(count_); ++at)
       data_[kBatchHeaderBytes - sizeof(count_) + at] = static_cast<char>(count_ >> (8 * at));
-    last_bytes_ = std::min(data_.size(), kMostBytes);
-    complete_.emplace(std::exchange(data_, {}));
+    whole_.emplace(std::exchange(data_, {}));
   }
-  auto written = complete_ ? memtables.write(*complete_, position_, cluster_time_) : Result<void>();
-  if (written) discard();
-  return written;
+  if (!whole_) return {};
+  if (!position_) {
+    const auto position = target.rows.complete(target.database, *whole_, index_);
+    if (!position) return position.error();
+    position_ = *position;
+  }
+  if (auto done = target.memtables.write(*whole_, *position_, cluster_time_); !done) return done;
+  target.rows.on_written(*position_);
+  last_bytes_ = std::min(whole_->GetDataSize(), kMostBytes);
+  discard();
+  return {};
 }
 
 void SharedWrite::discard() {
   data_.clear();
   count_ = 0;
-  complete_.reset();
+  whole_.reset();
+  position_.reset();
 }
 
-void SharedWrite::set_command(Memtables* memtables) {
+void SharedWrite::set_command(const Target* target) {
   const std::lock_guard lock(mutex_);
-  of_command_ = memtables;
+  of_command_ = target;
 }
 
 /// A command may have caught the exception of its read, so only `stored_for_read_` tells.
-std::optional<Bytes> SharedWrite::during(Memtables& memtables,
+std::optional<Bytes> SharedWrite::during(const Target& target,
                                          const std::function<Bytes()>& command) {
   std::optional<Bytes> answer;
-  set_command(&memtables);
+  set_command(&target);
   try {
     answer = command();
   } catch (...) {
@@ -70,7 +80,9 @@ std::optional<Bytes> SharedWrite::during(Memtables& memtables,
 void SharedWrite::before_read() {
   const std::lock_guard lock(mutex_);
   if (of_command_ == nullptr || is_over_) return;
-  if (stored_for_read_) stored_for_read_ = store(*of_command_);
+  if (stored_for_read_)
+    stored_for_read_ =
+        base::no_throw(Errc::state_machine_failed, [this] { return store(*of_command_); });
   if (!stored_for_read_) throw std::runtime_error(stored_for_read_.error().message());
   is_over_ = true;
 }

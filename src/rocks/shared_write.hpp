@@ -18,16 +18,24 @@ namespace raftkit::rocks {
 /// Owner: the state machine's thread, except for is_over() and before_read().
 class SharedWrite {
  public:
-  /// Adds the writes that lead to `position`. It may move from `batch`.
-  void add(rocksdb::WriteBatch& batch, Position position, std::uint64_t cluster_time);
+  /// Where the writes go. A replaced database changes it.
+  struct Target {
+    OwnRows& rows;
+    const OpenDatabase& database;
+    Memtables& memtables;
+  };
+
+  /// Adds the writes of the entries up to `index`. It may move from `batch`.
+  void add(rocksdb::WriteBatch& batch, Index index, std::uint64_t cluster_time);
   /// Returns whether store() must come before the next command.
   [[nodiscard]] bool is_due() const;
-  /// Makes one attempt, and keeps the writes if it fails. Nothing may be added to them then.
-  [[nodiscard]] Result<void> store(Memtables& memtables);
+  /// Adds raftkit's own rows, and makes one attempt. If that fails, it keeps the writes, and
+  /// nothing may be added to them.
+  [[nodiscard]] Result<void> store(const Target& target);
   void discard();
 
   /// Returns what `command` returns, or nothing if a read has failed in it because store() did.
-  [[nodiscard]] std::optional<Bytes> during(Memtables& memtables,
+  [[nodiscard]] std::optional<Bytes> during(const Target& target,
                                             const std::function<Bytes()>& command);
   /// Returns whether reads no longer need before_read().
   [[nodiscard]] bool is_over() const { return is_over_; }
@@ -37,17 +45,18 @@ class SharedWrite {
  private:
   static constexpr std::size_t kMostBytes = std::size_t{128} << 10;
 
-  void set_command(Memtables* memtables);
+  void set_command(const Target* target);
 
   std::string data_;  // in the format of a batch, but without its count
   std::uint32_t count_ = 0;
-  std::optional<rocksdb::WriteBatch> complete_;  // in place of those two
-  Position position_;
+  std::optional<rocksdb::WriteBatch> whole_;  // in place of those two
+  std::optional<Position> position_;          // once `whole_` has raftkit's rows
+  Index index_;
   std::uint64_t cluster_time_ = 0;
   std::size_t last_bytes_ = 0;
 
-  std::mutex mutex_;                 // guards all members while a command runs
-  Memtables* of_command_ = nullptr;  // null between commands
+  std::mutex mutex_;                    // guards all members while a command runs
+  const Target* of_command_ = nullptr;  // null between commands
   Result<void> stored_for_read_;
   std::atomic<bool> is_over_ = false;
 };

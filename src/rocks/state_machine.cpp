@@ -175,11 +175,13 @@ struct RocksDbStateMachine::Impl {
     throw_on_error(done);
   }
 
+  rocks::SharedWrite::Target target() { return {rows, *database, *memtables}; }
+
   /// Calls apply_command(), whose writes and answer count only if this returns.
   Bytes carry_out(RocksDbStateMachine& machine, const Command& command, Batch& batch) {
     if (!shared->is_over()) {
       const auto run = [&] { return machine.apply_command(command, *guarded, batch); };
-      if (auto answer = shared->during(*memtables, std::cref(run))) return *std::move(answer);
+      if (auto answer = shared->during(target(), std::cref(run))) return *std::move(answer);
       batch.Clear();
       write();
     }
@@ -190,10 +192,13 @@ struct RocksDbStateMachine::Impl {
   void collect(Batch& batch, Index index, std::optional<OwnRows::Applied> request = {}) {
     rocksdb::WriteBatch& all = *batch.GetWriteBatch();
     rocks::make_deletions_safe(all, *database);
-    const auto position = rows.complete(*database, all, index, std::move(request));
-    if (!position) throw_on_error(position.error());
-    shared->add(all, *position, rows.cluster_time());
-    rows.on_written(*position);
+    try {
+      shared->add(all, index, rows.cluster_time());
+      if (request) rows.note(index, *std::move(request));
+    } catch (...) {
+      forget_collected();
+      throw;
+    }
     collected_time = rows.cluster_time();
     applied = index;
     batch.Clear();
@@ -201,18 +206,22 @@ struct RocksDbStateMachine::Impl {
 
   void write() try {
     with_room([this] {
-      auto written = shared->store(*memtables);
+      auto written = shared->store(target());
       if (written || !memtables->needs_reopening()) return written;
       written = maybe_reopen();
-      return written ? shared->store(*memtables) : written;
+      return written ? shared->store(target()) : written;
     });
     written_time = collected_time;
   } catch (...) {
+    forget_collected();
+    throw;
+  }
+
+  void forget_collected() {
     shared->discard();
     rows.lose_step();
-    applied = memtables->position().index;
+    applied = rows.position().index;
     collected_time = written_time;
-    throw;
   }
 
   /// After an exception, the sessions in memory have a command that the database lacks.
@@ -331,7 +340,8 @@ void RocksDbStateMachine::apply(std::span<const Command> commands,
   };
   for (std::size_t i = 0; i < commands.size(); ++i) {
     impl_->with_room([&] { return apply_one(i); });
-    if (impl_->shared->is_due() || i + 1 == commands.size()) impl_->write();
+    if (impl_->shared->is_due() || impl_->rows.is_fold_due() || i + 1 == commands.size())
+      impl_->write();
   }
   impl_->with_room([this] { return impl_->bring_in_step(); });
   if (*impl_->applied != last.index) {

@@ -4,6 +4,7 @@
 #include "raftkit/file_snapshot.hpp"
 #include "raftkit/stored_sessions.hpp"
 
+#include "sessions/encoding.hpp"
 #include "unit/rocksdb/lone_database.hpp"
 
 namespace raftkit::test::rocksdb_journal {
@@ -33,7 +34,7 @@ Rows own_rows(const LoneDatabase& state) {
 }
 
 bool has_journal(const LoneDatabase& state) {
-  return own_rows(state).at("applied").ends_with('+');
+  return own_rows(state).at("applied").ends_with('*');
 }
 
 /// A log of random requests, with what a store that writes all records at once makes of them.
@@ -209,6 +210,28 @@ TEST_CASE("The files of a crashed member can be the seed of another cluster") {
   CHECK((own_rows(state).size() == 2 && own_rows(state).at("applied") == "1"));
   CHECK(state.machine->clock_of_sessions()->now() >= 5);
   CHECK(state.machine->rows() == 2);
+}
+
+TEST_CASE("The journal of release 0.7.0 is read, and folded by the next write") {
+  LoneDatabase state(RocksDbOptions{});
+  {
+    const auto open = state.machine->database();
+    const auto put = [&](const std::string& key, const std::string& value) {
+      IndexedRows::check(open->db->Put({}, open->families.at("raftkit"), key, value));
+    };
+    const Bytes answer = sessions::encode_answer({SessionStatus::applied, Index{2}, {}});
+    const std::string journal = "journal" + std::string(7, '\0');
+    put("applied", "0+");
+    put(journal + '\1', encoded(OpenSession{}));
+    put(journal + '\2', numbered(1, std::string(answer.view())));
+    put(journal + '\3', "");
+  }
+  state.compact();
+
+  REQUIRE(must(state.crash()) == Index{3});
+
+  CHECK(index_in(state.apply({numbered(1)})) == Index{2});
+  CHECK(own_rows(state).at("applied") == "4");
 }
 
 TEST_CASE("A journal that is missing or invalid is damage") {

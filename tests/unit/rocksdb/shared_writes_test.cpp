@@ -68,6 +68,7 @@ TEST_CASE("Commands share a write until one of them has read") {
   LoneDatabase state(RocksDbOptions{});
   CHECK(writes_for_100_commands(state) == 1);
   CHECK(state.machine->rows() == 100);
+  CHECK(state.machine->rows("raftkit") == 2);  // the index and the journal
 
   state.machine->before_command = [&](const Command&, Batch&) {
     std::jthread([&] { CHECK(base::ParallelRead::pin(*state.machine) != nullptr); });
