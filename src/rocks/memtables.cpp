@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/beside_commands.hpp"
 #include "base/no_throw.hpp"
 #include "rocks/write_copies.hpp"
 
@@ -332,6 +333,7 @@ void Memtables::review(Lock& lock) {
     const Result<Index> outcome =
         is_durable(waiter.position) ? Result<Index>(read->index) : health_.error();
     lock.unlock();
+    const base::BesideCommands mark;  // A write on this thread could wait for this review.
     std::exchange(waiter.done, nullptr)(outcome);
     lock.lock();
     if (waiter.holds) is_held_ = false;

@@ -239,7 +239,10 @@ Result<Position> OwnRows::fold(const OpenDatabase& database,
 
 void OwnRows::on_written(Position position) {
   position_ = position;
-  notes_ = base::ProtoWriter(notes_.take());
+  constexpr std::size_t most_kept_bytes = 4'096;
+  std::string memory = notes_.take();
+  notes_ =
+      base::ProtoWriter(memory.capacity() > most_kept_bytes ? std::string() : std::move(memory));
   if (!position.is_folded) return;
   journal_bytes_ = 0;
   sessions_.on_stored();

@@ -4,6 +4,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "base/beside_commands.hpp"
 #include "base/no_throw.hpp"
 #include "rocks/batch.hpp"
 
@@ -58,6 +59,7 @@ void SharedWrite::discard() {
 void SharedWrite::set_command(const Target* target) {
   const std::lock_guard lock(mutex_);
   of_command_ = target;
+  thread_of_command_ = std::this_thread::get_id();
 }
 
 /// A command may have caught the exception of its read, so only `stored_for_read_` tells.
@@ -72,19 +74,26 @@ std::optional<Bytes> SharedWrite::during(const Target& target,
     if (stored_for_read_) throw;
   }
   set_command(nullptr);
-  if (std::exchange(stored_for_read_, {})) return answer;
+  if (stored_for_read_) return answer;
   is_over_ = true;
+  if (has_stale_reader_) throw std::runtime_error(stored_for_read_.error().message());
   return std::nullopt;
 }
 
+/// Another thread may or may not work for the command. So it must get no exception, and the command
+/// may neither count nor run again.
 void SharedWrite::before_read() {
+  if (base::BesideCommands::is_marked()) return;
   const std::lock_guard lock(mutex_);
   if (of_command_ == nullptr || is_over_) return;
   if (stored_for_read_)
     stored_for_read_ =
         base::no_throw(Errc::state_machine_failed, [this] { return store(*of_command_); });
-  if (!stored_for_read_) throw std::runtime_error(stored_for_read_.error().message());
-  is_over_ = true;
+  is_over_ = stored_for_read_.has_value();
+  if (is_over_) return;
+  if (std::this_thread::get_id() == thread_of_command_)
+    throw std::runtime_error(stored_for_read_.error().message());
+  has_stale_reader_ = true;
 }
 
 }  // namespace raftkit::rocks

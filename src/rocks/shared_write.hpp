@@ -8,6 +8,7 @@
 #include <optional>
 #include <rocksdb/write_batch.h>
 #include <string>
+#include <thread>
 
 #include "rocks/memtables.hpp"
 
@@ -25,6 +26,8 @@ class SharedWrite {
     Memtables& memtables;
   };
 
+  explicit SharedWrite(bool may_share) : is_over_(!may_share) {}
+
   /// Adds the writes of the entries up to `index`. It may move from `batch`.
   void add(rocksdb::WriteBatch& batch, Index index, std::uint64_t cluster_time);
   /// Returns whether store() must come before the next command.
@@ -35,11 +38,12 @@ class SharedWrite {
   void discard();
 
   /// Returns what `command` returns, or nothing if a read has failed in it because store() did.
+  /// Throws std::runtime_error if that read was on another thread.
   [[nodiscard]] std::optional<Bytes> during(const Target& target,
                                             const std::function<Bytes()>& command);
   /// Returns whether reads no longer need before_read().
   [[nodiscard]] bool is_over() const { return is_over_; }
-  /// Throws std::runtime_error if the read would miss the writes of an earlier command.
+  /// Throws std::runtime_error on the command's thread, if the read would miss earlier writes.
   void before_read();
 
  private:
@@ -57,8 +61,10 @@ class SharedWrite {
 
   std::mutex mutex_;                    // guards all members while a command runs
   const Target* of_command_ = nullptr;  // null between commands
+  std::thread::id thread_of_command_;
   Result<void> stored_for_read_;
-  std::atomic<bool> is_over_ = false;
+  bool has_stale_reader_ = false;
+  std::atomic<bool> is_over_;
 };
 
 }  // namespace raftkit::rocks

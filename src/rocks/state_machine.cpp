@@ -10,7 +10,6 @@
 
 #include "base/full_disk.hpp"
 #include "base/no_throw.hpp"
-#include "base/parallel_read.hpp"
 #include "rocks/batch.hpp"
 #include "rocks/files.hpp"
 #include "rocks/shared_write.hpp"
@@ -69,7 +68,9 @@ struct RocksDbStateMachine::Impl {
         clock(is_simulated ? home.simulated_clock : make_cluster_clock()),
         rows(clock),
         snapshots(settings ? storage::FileSnapshots::open_directory(disk, home.directory)
-                           : settings.error()) {
+                           : settings.error()),
+        shared(std::make_shared<rocks::SharedWrite>(rocks::kGuardsEveryRead &&
+                                                    options.database.listeners.empty())) {
     applied = snapshots ? open() : snapshots.error();
     if (settings) settings->database.create_if_missing = false;
   }
@@ -249,7 +250,7 @@ struct RocksDbStateMachine::Impl {
   Result<Index> applied = Index{0};  // an error while the database cannot be opened
   std::uint64_t collected_time = 0;  // the cluster time at `applied`
   std::uint64_t written_time = 0;    // the same after the last write()
-  std::shared_ptr<rocks::SharedWrite> shared = std::make_shared<rocks::SharedWrite>();
+  std::shared_ptr<rocks::SharedWrite> shared;
   std::mutex mutex;  // guards the next two against readers on other threads
   std::shared_ptr<OpenDatabase> database;
   rocks::DatabasePtr guarded;  // what the program gets in its place, while commands share writes
@@ -283,7 +284,7 @@ std::shared_ptr<const RocksDbStateMachine::Database> RocksDbStateMachine::databa
 }
 
 std::shared_ptr<const void> RocksDbStateMachine::pin_state_for_thread() const {
-  if (!base::ParallelRead::is_pinning()) impl_->shared->before_read();
+  impl_->shared->before_read();
   std::unique_lock lock(impl_->mutex);
   const auto live = impl_->database;
   lock.unlock();

@@ -126,7 +126,7 @@ class View final : public rocksdb::StackableDB {
     db_->MultiGetEntity(pinned(options), count, families, keys, columns, statuses, is_sorted);
   }
 #endif
-#if ROCKSDB_MAJOR >= 10
+#if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 910
   using Groups = rocksdb::PinnableAttributeGroups;
   Status GetEntity(const Options& options, const Slice& key, Groups* groups) override {
     return db_->GetEntity(pinned(options), key, groups);

@@ -10,6 +10,10 @@ namespace raftkit::rocks {
 
 using DatabasePtr = std::shared_ptr<const RocksDbStateMachine::Database>;
 
+/// Whether the views know every kind of read that this release of RocksDB has.
+inline constexpr bool kGuardsEveryRead =
+    ROCKSDB_MAJOR < 8 || (ROCKSDB_MAJOR == 9 && ROCKSDB_MINOR >= 10) || ROCKSDB_MAJOR == 11;
+
 /// Returns a database whose reads see the present state of `live`, unless they name a snapshot.
 [[nodiscard]] DatabasePtr view_of(const DatabasePtr& live);
 /// Returns a database whose reads see only the files of `live`, which must outlive it. RocksDB's

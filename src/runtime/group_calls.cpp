@@ -5,8 +5,8 @@
 #include <memory>
 #include <utility>
 
+#include "base/beside_commands.hpp"
 #include "base/no_throw.hpp"
-#include "base/parallel_read.hpp"
 #include "runtime/group.hpp"
 
 namespace raftkit::runtime {
@@ -142,7 +142,7 @@ void Group::read_in_parallel(const std::shared_ptr<StateRead>& read) {
   const auto job = [this, read, position = ReadPosition{replica_->driver().applied_index(), {}}] {
     const auto pin =
         base::no_throw(Errc::state_machine_failed, [this]() -> Result<std::shared_ptr<const void>> {
-          return base::ParallelRead::pin(state_machine_);
+          return base::pin_for_parallel_read(state_machine_);
         });
     const auto looked = read->carry_out(pin ? Result<void>() : pin.error(), position);
     if (!looked && looked.error() == Errc::damaged) report_damage(looked.error());

@@ -1,7 +1,7 @@
 // The calls of Replica.
 #include <stdexcept>
 
-#include "base/parallel_read.hpp"
+#include "base/beside_commands.hpp"
 #include "service/service_calls.hpp"
 
 namespace raftkit {
@@ -119,7 +119,7 @@ Result<void> Replica::read_here(const CallLimits& limits, const Reader& look) co
   });
   if (!caught_up) return caught_up;
   try {
-    const auto pinned = base::ParallelRead::pin(held.node->state_machine());
+    const auto pinned = base::pin_for_parallel_read(held.node->state_machine());
     look(held.node->state_machine());
   } catch (const StateDamaged& found) {
     held.node->repair_damage(found.what());

@@ -1,7 +1,8 @@
 // The commands of one apply() share a write, and none of them can tell.
 #include <rocksdb/snapshot.h>
 
-#include "base/parallel_read.hpp"
+#include "base/beside_commands.hpp"
+#include "rocks/view.hpp"
 #include "unit/rocksdb/lone_database.hpp"
 
 namespace raftkit::test::rocksdb_shared_writes {
@@ -65,13 +66,14 @@ std::uint64_t writes_for_100_commands(LoneDatabase& state) {
 }
 
 TEST_CASE("Commands share a write until one of them has read") {
+  if (!rocks::kGuardsEveryRead) return;
   LoneDatabase state(RocksDbOptions{});
   CHECK(writes_for_100_commands(state) == 1);
   CHECK(state.machine->rows() == 100);
   CHECK(state.machine->rows("raftkit") == 2);  // the index and the journal
 
   state.machine->before_command = [&](const Command&, Batch&) {
-    std::jthread([&] { CHECK(base::ParallelRead::pin(*state.machine) != nullptr); });
+    std::jthread([&] { CHECK(base::pin_for_parallel_read(*state.machine) != nullptr); });
   };
   CHECK(writes_for_100_commands(state) == 1);
 
@@ -129,30 +131,67 @@ TEST_CASE("A command that throws leaves no write, and those before it keep their
   CHECK(state.machine->rows() == 2);
 }
 
+/// A flush fails in the background, and the database takes no writes afterwards.
+void fail_a_flush(LoneDatabase& state) {
+  const auto open = state.machine->database();
+  IndexedRows::check(open->db->Put({}, "other", ""));
+  state.files.is_full = true;
+  CHECK_THROWS(state.compact());
+  state.files.is_full = false;
+}
+
 TEST_CASE("A command starts again if the write before its read fails, even if it catches that") {
+  if (!rocks::kGuardsEveryRead) return;
   LoneDatabase state(RocksDbOptions{});
   std::vector<std::string> seen;
   state.machine->before_command = [&](const Command& command, Batch& batch) {
-    if (command.id.index != Index{1}) {
-      try {
-        seen.push_back(read_first(*state.machine->database()->db, batch, 0));
-      } catch (...) {
-        seen.emplace_back("interrupted");
-      }
-      return;
+    if (command.id.index == Index{1}) return fail_a_flush(state);
+    try {
+      seen.push_back(read_first(*state.machine->database()->db, batch, 0));
+    } catch (...) {
+      seen.emplace_back("interrupted");
     }
-    // A flush fails in the background.
-    const auto open = state.machine->database();
-    IndexedRows::check(open->db->Put({}, "other", ""));
-    state.files.is_full = true;
-    CHECK_THROWS(state.compact());
-    state.files.is_full = false;
   };
 
   state.apply({plain("first"), plain("second")});
 
   CHECK(seen == std::vector<std::string>{"interrupted", "first"});
   CHECK(must(state.machine->applied_index()) == Index{2});
+}
+
+TEST_CASE(
+    "A command neither counts nor starts again if the write fails for another thread's read") {
+  if (!rocks::kGuardsEveryRead) return;
+  LoneDatabase state(RocksDbOptions{});
+  int runs = 0;
+  state.machine->before_command = [&](const Command& command, Batch&) {
+    if (command.id.index == Index{1}) return fail_a_flush(state);
+    ++runs;
+    CHECK_NOTHROW(std::async(std::launch::async, [&] { return state.machine->rows(); }).get());
+  };
+
+  CHECK_THROWS(state.apply({plain("first"), plain("second")}));
+
+  CHECK(runs == 1);
+  CHECK(must(state.machine->applied_index()) == Index{1});
+}
+
+TEST_CASE("The callback of a sync reads without writing, also during a command") {
+  if (!rocks::kGuardsEveryRead) return;
+  LoneDatabase state(RocksDbOptions{});
+  state.apply({plain("a")});
+  std::unique_lock flushes(state.files.gate);
+  std::promise<std::uint64_t> rows;
+  state.machine->async_sync([&](const Result<Index>&) { rows.set_value(state.machine->rows()); });
+  state.machine->before_command = [&](const Command& command, Batch&) {
+    if (command.id.index != Index{3}) return;
+    flushes.unlock();
+    CHECK(get(rows.get_future()) == 1);
+  };
+
+  state.apply({plain("b"), plain("c")});
+
+  CHECK(state.machine->rows() == 3);
 }
 
 }  // namespace raftkit::test::rocksdb_shared_writes
