@@ -17,7 +17,7 @@ from groups_cluster import Cluster
 
 BUDGETS = {  # for the release preset on Debian 12, x86-64
     "Node": {"instructions": 114_500, "allocations": 70},
-    "Service": {"instructions": 145_000, "allocations": 45},
+    "Service": {"instructions": 115_000, "allocations": 45},
 }
 PATTERNS = {"instructions": r"^totals: (\d+)", "allocations": r"^cfn=(?:malloc|calloc|aligned_alloc)\ncalls=(\d+)"}
 
