@@ -2,6 +2,8 @@
 //
 // write_backup(), verify_backup() and open_backup() are in raftkit::wal, and so in
 // raftkit::storage. Everything else needs raftkit::assembly.
+//
+// Tier: extend.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,7 @@
 // Immutable bytes that many owners share: a payload is written once and from then on log, wire and
 // storage all point at the same memory.
+//
+// Tier: start.
 #pragma once
 
 #include <cstddef>

@@ -2,6 +2,8 @@
 //
 //   const CallLimits limits{.timeout = 200ms};
 //   co_await node.async_propose(command, with_limits(limits, asio::use_awaitable));
+//
+// Tier: expert.
 #pragma once
 
 #include <functional>

@@ -2,6 +2,8 @@
 //
 //   options.member.peer_tls.options.expiry_sink =
 //       raftkit::make_expiry_sink(metrics, "jobs", "peer");
+//
+// Tier: extend.
 #pragma once
 
 #include <memory>

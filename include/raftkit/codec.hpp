@@ -1,6 +1,8 @@
 // Messages and log batches as bytes, for a transport or a log of your own. Each release encodes all
 // of its fields, and reads what earlier releases wrote. They have no checksum and no length prefix.
 // The functions are in raftkit::wire. Threads: any.
+//
+// Tier: expert.
 #pragma once
 
 #include "raftkit/bytes.hpp"

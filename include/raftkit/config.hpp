@@ -1,4 +1,6 @@
 // Configuration with etcd's semantics: options, addresses, clusters and their IDs.
+//
+// Tier: extend.
 #pragma once
 
 #include "raftkit/config_cluster.hpp"

@@ -1,4 +1,6 @@
 // The initial members of a new cluster, and their IDs, which raftkit computes as etcd does.
+//
+// Tier: extend.
 #pragma once
 
 #include <cstdint>

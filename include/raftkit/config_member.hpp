@@ -1,4 +1,6 @@
 // The options of one member of a cluster: those of etcd that raftkit itself understands.
+//
+// Tier: extend.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,7 @@
 // From a command line, an environment and a file to values, with etcd's precedence, exit statuses
 // and streams. Nothing here prints or exits: the caller is told what to print and how to exit.
+//
+// Tier: extend.
 #pragma once
 
 #include <map>

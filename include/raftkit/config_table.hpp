@@ -1,5 +1,7 @@
 // The table of options: one row each, from which flags, environment, file, help and documentation
 // are made. An embedder adds rows of its own to those of raftkit.
+//
+// Tier: extend.
 #pragma once
 
 #include <functional>

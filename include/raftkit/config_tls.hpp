@@ -1,4 +1,6 @@
 // The TLS options of the peer port and the client port, with etcd's names.
+//
+// Tier: extend.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,6 @@
 // Addresses as etcd writes them: scheme, host and port, or the path of a Unix domain socket.
+//
+// Tier: extend.
 #pragma once
 
 #include <compare>

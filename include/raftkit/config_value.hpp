@@ -1,5 +1,7 @@
 // How a variable of any supported type takes part as an option: read from text, written to text,
 // put back to its default.
+//
+// Tier: extend.
 #pragma once
 
 #include <chrono>

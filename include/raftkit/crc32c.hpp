@@ -1,4 +1,6 @@
 // CRC-32C, the checksum of raftkit's files and frames. A state machine can use it for its own data.
+//
+// Tier: extend.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,6 @@
 // The file system interface of raftkit's stores, which a test can replace with a simulated disk.
+//
+// Tier: extend.
 #pragma once
 
 #include <atomic>

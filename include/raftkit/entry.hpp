@@ -1,11 +1,13 @@
 // The entries of the Raft log.
+//
+// Tier: expert.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 
 #include "raftkit/bytes.hpp"
-#include "raftkit/small_vector.hpp"
+#include "raftkit/detail/small_vector.hpp"
 #include "raftkit/types.hpp"
 
 namespace raftkit {

@@ -1,4 +1,6 @@
 // raftkit's error codes, and the class that pairs a code with a message.
+//
+// Tier: start.
 #pragma once
 
 #include <string>

@@ -1,4 +1,6 @@
 // What happened inside, for logs, metrics and traces. Nothing depends on an Event being looked at.
+//
+// Tier: expert.
 #pragma once
 
 #include <cstdint>

@@ -4,6 +4,8 @@
 // times, so the same content always gives the same bytes. Symbolic links are followed. A snapshot
 // has at most 100,000 files and directories, with relative paths of at most 1,024 bytes. Only the
 // paths are kept in memory. docs/storage-format.md specifies the format.
+//
+// Tier: extend.
 #pragma once
 
 #include <cstdint>

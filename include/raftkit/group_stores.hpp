@@ -1,4 +1,6 @@
 // What the groups of a Host store outside the shared log.
+//
+// Tier: expert.
 #pragma once
 
 #include <memory>

@@ -1,4 +1,6 @@
 // The transport interface that lets the groups of a Host share its connections.
+//
+// Tier: expert.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,6 @@
 // Damage to a replica: how it is noticed, and how far its repair has come.
+//
+// Tier: extend.
 #pragma once
 
 #include <cstddef>

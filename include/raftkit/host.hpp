@@ -1,4 +1,6 @@
 // Many Raft groups in one process, on one port, one log and a fixed number of threads.
+//
+// Tier: expert.
 #pragma once
 
 #include <chrono>

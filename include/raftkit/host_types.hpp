@@ -1,4 +1,6 @@
 // The options and status of a Host. This header does not include Asio.
+//
+// Tier: extend.
 #pragma once
 
 #include <chrono>

@@ -1,4 +1,6 @@
 // Starts a member from etcd's options, with raftkit's own storage and transport.
+//
+// Tier: expert.
 #pragma once
 
 #include <cstddef>

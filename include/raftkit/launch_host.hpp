@@ -1,4 +1,6 @@
 // Starts a Host from etcd's options, with raftkit's write-ahead log, snapshot files and TCP.
+//
+// Tier: expert.
 #pragma once
 
 #include <cstddef>
@@ -19,7 +21,7 @@
 
 namespace raftkit {
 
-namespace assembly {
+namespace serving {
 class RunningService;
 }
 namespace placement {
@@ -62,7 +64,7 @@ class HostInstance {
  private:
   friend class HostLauncher;
   friend class control::Control;
-  friend class assembly::RunningService;
+  friend class serving::RunningService;
   config::MemberOptions member_;
   std::size_t max_command_bytes_ = 0;
   Member self_;

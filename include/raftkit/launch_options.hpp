@@ -1,5 +1,7 @@
 // The options with which a member or a host starts, and their parsing. This header does not include
 // Asio.
+//
+// Tier: start.
 #pragma once
 
 #include <chrono>
@@ -203,6 +205,9 @@ struct ProgramStart {
 /// Parses the options and opens the log of a program that has only etcd's options, and sets
 /// `member` and `log_sink` of `options`. Returns a status if the program must exit, as after --help
 /// or an error.
+///
+///     LaunchOptions options;
+///     if (const auto status = start_program(options, argc, argv)) return *status;
 [[nodiscard]] std::optional<int> start_program(LaunchOptions& options,
                                                int argc,
                                                const char* const* argv);
@@ -232,6 +237,10 @@ struct ProgramStart {
     const std::function<void(config::OptionTable&)>& add_flags);
 
 /// Logs why the process cannot start. Returns the exit status 1.
+///
+///     LaunchOptions options;
+///     const auto member = Service::start(options);
+///     if (!member) return report(*options.log_sink, member.error());
 [[nodiscard]] int report(LogSink& log, const Error& error);
 
 }  // namespace raftkit

@@ -1,4 +1,6 @@
 // The interface that receives raftkit's log lines.
+//
+// Tier: extend.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,6 @@
 // The interface of the storage for the Raft log.
+//
+// Tier: expert.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,6 @@
 // raftkit's log in etcd's two formats.
+//
+// Tier: extend.
 #pragma once
 
 #include <memory>

@@ -1,4 +1,6 @@
 // Several nodes in one process, connected without sockets.
+//
+// Tier: expert.
 #pragma once
 
 #include <chrono>

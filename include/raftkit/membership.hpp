@@ -1,4 +1,6 @@
 // The members of a group, and which of them vote.
+//
+// Tier: extend.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,6 @@
 // Requests to change who belongs to the cluster, as they travel through the log.
+//
+// Tier: extend.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,6 @@
 // The messages that nodes exchange, with one struct for each kind.
+//
+// Tier: expert.
 #pragma once
 
 #include <cstdint>

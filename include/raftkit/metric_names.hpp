@@ -1,4 +1,6 @@
 // The names and descriptions under which raftkit's metrics are exported to Prometheus.
+//
+// Tier: extend.
 #pragma once
 
 #include <map>

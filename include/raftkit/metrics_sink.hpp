@@ -1,4 +1,6 @@
 // The interface that receives raftkit's metrics, and the lists of those metrics.
+//
+// Tier: extend.
 #pragma once
 
 #include <array>

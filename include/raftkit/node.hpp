@@ -1,4 +1,6 @@
 // A running member of a Raft group, for programs that use Asio.
+//
+// Tier: expert.
 #pragma once
 
 #include <chrono>
@@ -19,6 +21,7 @@
 #include "raftkit/bytes.hpp"
 #include "raftkit/call_limits.hpp"
 #include "raftkit/detail/completion.hpp"
+#include "raftkit/detail/small_vector.hpp"
 #include "raftkit/error.hpp"
 #include "raftkit/event.hpp"
 #include "raftkit/log_sink.hpp"
@@ -29,7 +32,6 @@
 #include "raftkit/node_types.hpp"
 #include "raftkit/raft_options.hpp"
 #include "raftkit/result.hpp"
-#include "raftkit/small_vector.hpp"
 #include "raftkit/snapshot.hpp"
 #include "raftkit/state_machine.hpp"
 #include "raftkit/status.hpp"

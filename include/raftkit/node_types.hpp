@@ -1,4 +1,6 @@
 // The options, results and status of a Node. This header does not include Asio.
+//
+// Tier: extend.
 #pragma once
 
 #include <chrono>
@@ -11,11 +13,11 @@
 #include <utility>
 
 #include "raftkit/bytes.hpp"
+#include "raftkit/detail/small_vector.hpp"
 #include "raftkit/health.hpp"
 #include "raftkit/membership.hpp"
 #include "raftkit/raft_options.hpp"
 #include "raftkit/result.hpp"
-#include "raftkit/small_vector.hpp"
 #include "raftkit/status.hpp"
 
 namespace raftkit {
@@ -45,6 +47,9 @@ struct HealthOptions {
 
 /// The options of a Node.
 struct NodeOptions {
+  /// @name Identity, which Service and launch() fill in
+  /// @{
+
   /// The ID of the cluster. Nodes with different cluster IDs refuse each other.
   ClusterId cluster;
   /// The description of this member. `id` and `store` are required. The node publishes `name` and
@@ -64,6 +69,11 @@ struct NodeOptions {
   /// snapshot. Alternatively, `bootstrap` holds the members with which that cluster began, which
   /// must not include this one. The leader may then send the whole log instead.
   bool join = false;
+
+  /// @}
+
+  /// @name Timeouts and elections
+  /// @{
 
   /// The time between two heartbeats of a leader. It must be positive.
   std::chrono::milliseconds heartbeat_interval{100};
@@ -94,11 +104,21 @@ struct NodeOptions {
   /// Turn it off on all members to keep learners.
   bool promote_learners = true;
 
+  /// @}
+
+  /// @name Limits of a call
+  /// @{
+
   /// The size of the largest command that this node proposes, at most 512 MiB. A larger one fails
   /// with command_too_large.
   std::size_t max_command_bytes = 1'572'864;
   /// How long a proposal or a read may wait for its answer. 0: 5 s plus twice the election timeout.
   std::chrono::milliseconds request_timeout{0};
+
+  /// @}
+
+  /// @name Snapshots
+  /// @{
 
   /// The node takes a snapshot when it has applied this many entries since the last one, unless
   /// `snapshot_bytes` is reached first.
@@ -113,6 +133,11 @@ struct NodeOptions {
   /// The node keeps this many bytes of log behind a snapshot, so that slow followers can catch up
   /// from the log. It keeps more if `retained_entries` asks for more, and less if its disk is full.
   std::uint64_t retained_bytes = std::uint64_t{64} << 20;
+
+  /// @}
+
+  /// @name Flow control and memory
+  /// @{
 
   /// The most bytes of entries that a leader sends in one message, at most 512 MiB. A larger entry
   /// travels alone. The transport must carry messages of this size and of `max_command_bytes`,
@@ -136,6 +161,11 @@ struct NodeOptions {
   /// The memory for caching entries that are already durable and applied. The leader reads older
   /// entries from disk when a follower needs them.
   std::size_t log_window_bytes = RaftOptions{}.log_window_bytes;
+
+  /// @}
+
+  /// @name Rare options
+  /// @{
 
   /// The seed of the random part of election timeouts. Without a value, the node draws one.
   std::optional<std::uint64_t> seed;
@@ -199,6 +229,8 @@ struct NodeOptions {
   /// after a restart. It then reports NodeStatus::has_verdict instead of a failure. A host with a
   /// placement sets this for its replicas.
   bool wait_with_verdict = false;
+
+  /// @}
 
   /// Checks the options, and changes none.
   ///

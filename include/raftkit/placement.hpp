@@ -1,5 +1,7 @@
 // The options and the status of a cluster of hosts that looks after itself. docs/placement.md is
 // the guide.
+//
+// Tier: start.
 #pragma once
 
 #include <chrono>

@@ -15,6 +15,8 @@
 //     if (!member) return raftkit::report(*start.log, member.error());
 //     return raftkit::run_until_signal(io, **member);
 //   }
+//
+// Tier: expert.
 #pragma once
 
 #include <cstddef>

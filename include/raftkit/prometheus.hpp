@@ -4,6 +4,8 @@
 //   options.metrics = metrics.make_sink("jobs");
 //   metrics.gauge({"jobs_waiting", "Jobs that wait."}, [&] { return queue.size(); });
 //   ... GET /metrics answers metrics.text(), as text/plain; version=0.0.4
+//
+// Tier: extend.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,6 @@
 // The options and the initial state of a RawNode.
+//
+// Tier: expert.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,7 @@
 // The protocol as a function: inputs in, Ready out. For embedders who bring their own loop;
 // everybody else uses node.hpp.
+//
+// Tier: expert.
 #pragma once
 
 #include <memory>

@@ -1,6 +1,8 @@
 // The writes, sends and other work that a RawNode asks its caller to carry out. Carry out the
 // fields of a Ready in their order, and keep the rule of Ready::send_now. `events` and
 // `confirmed_round` only inform, and may be read first.
+//
+// Tier: expert.
 #pragma once
 
 #include <optional>

@@ -1,4 +1,6 @@
 // The transport interface for unreplicated node-to-node requests and their replies.
+//
+// Tier: expert.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,7 @@
 // A value or the reason why there is none. Member names are those of C++23's std::expected, so that
 // one day it can be an alias.
+//
+// Tier: start.
 #pragma once
 
 #include <cstdlib>

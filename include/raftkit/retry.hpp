@@ -1,4 +1,6 @@
 // Predicates that tell a caller whether to retry a failed operation.
+//
+// Tier: start.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +19,10 @@ enum class Idempotent : std::uint8_t {
 
 /// Returns true if repeating the operation that failed with `code` is safe, and may succeed later
 /// or on another member. Returns false for success, and for codes that are not raftkit's.
+///
+///     auto done = replica.propose(Bytes::copy_of("add 2"));
+///     if (!done && may_retry(done.error().code()))
+///       done = replica.propose(Bytes::copy_of("add 2"));
 ///
 /// Node::async_request() may have been carried out whatever its error is, so retry only requests
 /// that are idempotent. Session::async_propose() takes a new sequence number for each call, so it

@@ -1,5 +1,7 @@
 // A state machine on RocksDB, of which the application writes only the commands. Link
 // raftkit::rocksdb.
+//
+// Tier: start.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,6 @@
 // The data that a new cluster starts from: a backup, or a database that exists already.
+//
+// Tier: extend.
 #pragma once
 
 #include <functional>

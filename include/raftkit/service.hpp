@@ -1,4 +1,6 @@
 // A member or a host on threads of its own, for programs that do not use Asio.
+//
+// Tier: start.
 #pragma once
 
 #include <chrono>
@@ -18,11 +20,13 @@
 #include "raftkit/detail/asio_check.hpp"
 #include "raftkit/launch_options.hpp"
 #include "raftkit/membership_change.hpp"
+#include "raftkit/retry.hpp"
 #include "raftkit/sessions.hpp"
 
 namespace raftkit {
 
 class Node;
+
 /// The calls on one group's replica in a Service.
 ///
 /// A call blocks and returns a Result. If its last argument is a callback, it returns at once, and
@@ -41,15 +45,17 @@ class Node;
 /// A Replica is cheap to copy, and stays valid when a host restarts the replica. Thread-safe.
 class Replica {
  public:
-  /// Returns the group to which the calls go.
-  [[nodiscard]] GroupId group() const { return group_; }
-  /// Returns the calls on another group of the same Service, whose replica need not exist yet.
-  [[nodiscard]] Replica replica(GroupId group) const { return {service_, group}; }
+  /// @name Calls that work on any host of a placed cluster
+  /// @{
 
   /// Replicates `command`, and gives a Result<ProposeResult> with the state machine's answer. If
   /// the state machine has sessions, raftkit repeats the command for up to
   /// SessionClientOptions::retry_for, and applies it only once. With PlacementOptions, the call
   /// also works on a host without a replica.
+  ///
+  ///     const auto done = replica.propose(Bytes::copy_of("add 2"), {.timeout = 2s});
+  ///     std::cout << (done ? std::string(done->result.view()) : done.error().message());
+  ///     replica.propose(Bytes::copy_of("add 3"), {}, [](const Result<ProposeResult>&) {});
   ///
   /// After commit_unknown the command may still be applied, so repeat it only if applying it twice
   /// is harmless. After any other error it is never applied.
@@ -76,44 +82,11 @@ class Replica {
     return call(std::move(done), &Replica::start_propose, limits, std::move(command));
   }
 
-  /// Replicates `command` only if this replica is the leader of `term`, and gives a
-  /// Result<ProposeResult>. The command is never forwarded or repeated. It uses no session, even if
-  /// the state machine has them.
-  ///
-  /// Errors:
-  /// - not_leader: The replica is not the leader of `term`. The command is never applied.
-  /// - Those of propose() without a session or a placement.
-  template <class Done = detail::Wait>
-  [[nodiscard]] auto propose_in_term(Term term,
-                                     Bytes command,
-                                     const CallLimits& limits = {},
-                                     Done done = {}) const {
-    return call(std::move(done), &Replica::start_propose_in_term, limits, term, std::move(command));
-  }
-
-  /// Proposes the request of a client that has its own session, as Session::async_forward() does,
-  /// and gives a Result<ProposeResult>. With PlacementOptions, the call works on any host. It then
-  /// tries other replicas for SessionClientOptions::retry_for, and its error covers all those
-  /// attempts. No error says anything about a copy that an earlier call has proposed.
-  ///
-  /// Errors:
-  /// - commit_unknown: The request may be applied. The client repeats it with the same sequence
-  ///   number.
-  /// - session_expired: The session is over. A new session could apply the command a second time.
-  /// - overloaded: The session is at a limit of its SessionOptions.
-  /// - invalid_argument: The state machine has no sessions, or the request is invalid.
-  /// - malformed: The request has impossible numbers.
-  /// - Those of propose().
-  template <class Done = detail::Wait>
-  [[nodiscard]] auto forward(SessionRequest request,
-                             const CallLimits& limits = {},
-                             Done done = {}) const {
-    return call(std::move(done), &Replica::start_forward, limits, std::move(request));
-  }
-
   /// Calls StateMachine::answer_query() in a linearizable read, and gives its Result<Bytes>. With
   /// PlacementOptions, the call works on any host, and tries other replicas for
   /// SessionClientOptions::retry_for.
+  ///
+  ///     if (const auto sum = replica.query(Bytes::copy_of("sum"))) std::cout << sum->view();
   ///
   /// Errors:
   /// - The error that answer_query() returns. It is not_supported if the state machine lacks that
@@ -139,6 +112,9 @@ class Replica {
   /// make it look again, and it lets an idle group sleep. With PlacementOptions, it works on any
   /// host and follows the group's moves.
   ///
+  ///     for (Bytes sum; const auto next = replica.watch(Bytes::copy_of("sum"), sum); sum = *next)
+  ///       std::cout << next->view();
+  ///
   /// Errors:
   /// - timed_out: CallLimits::timeout has passed. A query during the call has given `known`, and no
   ///   change has arrived in time since. The timeout may exceed NodeOptions::request_timeout.
@@ -156,6 +132,34 @@ class Replica {
         std::move(done), &Replica::start_watch, limits, std::move(question), std::move(known));
   }
 
+  /// Returns the calls on another group of the same Service, whose replica need not exist yet.
+  ///
+  ///     const auto done = service.replica(GroupId{7}).propose(Bytes::copy_of("add 2"));
+  [[nodiscard]] Replica replica(GroupId group) const { return {service_, group}; }
+
+  /// Returns the group to which the calls go.
+  [[nodiscard]] GroupId group() const { return group_; }
+
+  /// Proposes the request of a client that has its own session, as Session::async_forward() does,
+  /// and gives a Result<ProposeResult>. With PlacementOptions, the call works on any host. It then
+  /// tries other replicas for SessionClientOptions::retry_for, and its error covers all those
+  /// attempts. No error says anything about a copy that an earlier call has proposed.
+  ///
+  /// Errors:
+  /// - commit_unknown: The request may be applied. The client repeats it with the same sequence
+  ///   number.
+  /// - session_expired: The session is over. A new session could apply the command a second time.
+  /// - overloaded: The session is at a limit of its SessionOptions.
+  /// - invalid_argument: The state machine has no sessions, or the request is invalid.
+  /// - malformed: The request has impossible numbers.
+  /// - Those of propose().
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto forward(SessionRequest request,
+                             const CallLimits& limits = {},
+                             Done done = {}) const {
+    return call(std::move(done), &Replica::start_forward, limits, std::move(request));
+  }
+
   /// Gives the hosts of the group's replicas as a Result<std::vector<Member>>, with the attributes
   /// that they publish. The leader comes first if there is one, and unreachable hosts come last.
   /// The list of the hosts may be an election timeout old. A host that has just started first waits
@@ -169,10 +173,17 @@ class Replica {
     return call(std::move(done), &Replica::start_locate);
   }
 
+  /// @}
+
+  /// @name Reads, which need a replica on this host
+  /// @{
+
   /// Makes a linearizable read on the replica of this host. It calls `look` with the state machine
   /// as a `const Machine&`, between two batches of commands, and gives a Result of what `look`
   /// returns. `Machine` is the type that the factory makes or, with RTTI, the one in its
-  /// SessionStateMachine. `look` never runs after the call has ended.
+  /// StateMachineWrapper. `look` never runs after the call has ended.
+  ///
+  ///     const Result<int> sum = replica.read<Counter>([](const Counter& its) { return its.sum; });
   ///
   /// Errors:
   /// - no_leader: The group had no leader until the time was up.
@@ -245,25 +256,67 @@ class Replica {
     return call(std::move(done), &Replica::start_wait_applied, limits, index, timeout);
   }
 
-  /// Sends `message` to NodeOptions::answer on the member `to`, without replicating it, and gives
-  /// the reply as a Result<Bytes>. After an error, the member may still have carried the request
-  /// out.
+  /// Returns what the replica knows now, without waiting. If the replica has failed and is no
+  /// longer running, the error `stopped` names the cause, and Service::host_status() has more.
+  ///
+  ///     if (const auto now = replica.status(); now && now->leader) std::cout << *now->leader;
+  [[nodiscard]] Result<NodeStatus> status() const;
+
+  /// @}
+
+  /// @name Leadership, which needs a replica on this host
+  /// @{
+
+  /// Replicates `command` only if this replica is the leader of `term`, and gives a
+  /// Result<ProposeResult>. The command is never forwarded or repeated. It uses no session, even if
+  /// the state machine has them.
   ///
   /// Errors:
-  /// - peer_not_found: `to` is not a member.
-  /// - peer_unreachable: There is no connection, or it broke before the reply came.
-  /// - timed_out: No reply came within about an election timeout.
-  /// - overloaded: Too many requests are waiting.
-  /// - message_too_large: The request or the reply exceeds NodeOptions::max_request_bytes.
-  /// - not_supported: The member has no NodeOptions::answer.
-  /// - The error that the member has replied with.
+  /// - not_leader: The replica is not the leader of `term`. The command is never applied.
+  /// - Those of propose() without a session or a placement.
   template <class Done = detail::Wait>
-  [[nodiscard]] auto request(NodeId to,
-                             Bytes message,
-                             const CallLimits& limits = {},
-                             Done done = {}) const {
-    return call(std::move(done), &Replica::start_request, limits, to, std::move(message));
+  [[nodiscard]] auto propose_in_term(Term term,
+                                     Bytes command,
+                                     const CallLimits& limits = {},
+                                     Done done = {}) const {
+    return call(std::move(done), &Replica::start_propose_in_term, limits, term, std::move(command));
   }
+
+  /// Hands the leadership to `target`, or to the voter with the longest log, and gives a
+  /// Result<void>.
+  ///
+  /// Errors:
+  /// - not_leader: This replica is not the leader.
+  /// - peer_not_found: `target` is not a voter.
+  /// - is_witness: `target` or this replica is a witness.
+  /// - transfer_aborted: The target has not taken over within an election timeout.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto transfer_leadership(std::optional<NodeId> target = {},
+                                         const CallLimits& limits = {},
+                                         Done done = {}) const {
+    return call(std::move(done), &Replica::start_transfer_leadership, limits, target);
+  }
+
+  /// Asks the leader to hand over to this replica, as Node::async_request_leadership() does, and
+  /// gives a Result<void>.
+  ///
+  /// Errors:
+  /// - no_leader: This replica knows no leader.
+  /// - peer_not_found: This replica is not a voter.
+  /// - is_witness: The replica is a witness.
+  /// - transfer_aborted: This replica has not taken over within an election timeout.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto request_leadership(const CallLimits& limits = {}, Done done = {}) const {
+    return call(std::move(done), &Replica::start_request_leadership, limits);
+  }
+
+  /// Changes the priority in elections as Node::set_priority() does. It does not wait.
+  [[nodiscard]] Result<void> set_priority(std::uint32_t priority) const;
+
+  /// @}
+
+  /// @name Membership, which needs a replica on this host
+  /// @{
 
   /// Adds a member that does not vote yet, as Node::async_add_learner() does, and gives its ID as a
   /// Result<NodeId>. `peer_urls` has its addresses, separated by commas.
@@ -278,43 +331,6 @@ class Replica {
                                  const CallLimits& limits = {},
                                  Done done = {}) const {
     return call(std::move(done), &Replica::start_add_learner, limits, peer_urls);
-  }
-
-  /// Adds a learner on `host`, which is Service::self() there, and gives its ID as a
-  /// Result<NodeId>.
-  ///
-  /// Errors:
-  /// - invalid_argument: `host` has no ID or no peer URL.
-  /// - already_exists: That host has a member of the group.
-  /// - not_supported: A member of the group does not run on a host.
-  /// - Those of change_membership().
-  template <class Done = detail::Wait>
-  [[nodiscard]] auto add_learner_on(const Member& host,
-                                    const CallLimits& limits = {},
-                                    Done done = {}) const {
-    return call(std::move(done), &Replica::start_add_learner_on, limits, host);
-  }
-
-  /// Adds a witness as Node::async_add_witness() does, and gives its ID as a Result<NodeId>. The
-  /// witness counts as a voter at once.
-  ///
-  /// Errors:
-  /// - invalid_argument: The witnesses would be a majority.
-  /// - Those of add_learner().
-  template <class Done = detail::Wait>
-  [[nodiscard]] auto add_witness(const std::string& peer_urls,
-                                 const CallLimits& limits = {},
-                                 Done done = {}) const {
-    return call(std::move(done), &Replica::start_add_witness, limits, peer_urls);
-  }
-
-  /// Adds a witness on `host`, which is Service::self() there, and gives its ID as a
-  /// Result<NodeId>. The errors are those of add_witness() and add_learner_on().
-  template <class Done = detail::Wait>
-  [[nodiscard]] auto add_witness_on(const Member& host,
-                                    const CallLimits& limits = {},
-                                    Done done = {}) const {
-    return call(std::move(done), &Replica::start_add_witness_on, limits, host);
   }
 
   /// Makes a voter of a learner once it has caught up, as Node::async_promote() does, and gives a
@@ -338,6 +354,43 @@ class Replica {
   template <class Done = detail::Wait>
   [[nodiscard]] auto remove(NodeId member, const CallLimits& limits = {}, Done done = {}) const {
     return call(std::move(done), &Replica::start_remove, limits, member);
+  }
+
+  /// Adds a witness as Node::async_add_witness() does, and gives its ID as a Result<NodeId>. The
+  /// witness counts as a voter at once.
+  ///
+  /// Errors:
+  /// - invalid_argument: The witnesses would be a majority.
+  /// - Those of add_learner().
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto add_witness(const std::string& peer_urls,
+                                 const CallLimits& limits = {},
+                                 Done done = {}) const {
+    return call(std::move(done), &Replica::start_add_witness, limits, peer_urls);
+  }
+
+  /// Adds a learner on `host`, which is Service::self() there, and gives its ID as a
+  /// Result<NodeId>.
+  ///
+  /// Errors:
+  /// - invalid_argument: `host` has no ID or no peer URL.
+  /// - already_exists: That host has a member of the group.
+  /// - not_supported: A member of the group does not run on a host.
+  /// - Those of change_membership().
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto add_learner_on(const Member& host,
+                                    const CallLimits& limits = {},
+                                    Done done = {}) const {
+    return call(std::move(done), &Replica::start_add_learner_on, limits, host);
+  }
+
+  /// Adds a witness on `host`, which is Service::self() there, and gives its ID as a
+  /// Result<NodeId>. The errors are those of add_witness() and add_learner_on().
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto add_witness_on(const Member& host,
+                                    const CallLimits& limits = {},
+                                    Done done = {}) const {
+    return call(std::move(done), &Replica::start_add_witness_on, limits, host);
   }
 
   /// Changes the membership as Node::async_change_membership() does, and gives a
@@ -383,59 +436,10 @@ class Replica {
     return call(std::move(done), &Replica::start_move, limits, from, to);
   }
 
-  /// Hands the leadership to `target`, or to the voter with the longest log, and gives a
-  /// Result<void>.
-  ///
-  /// Errors:
-  /// - not_leader: This replica is not the leader.
-  /// - peer_not_found: `target` is not a voter.
-  /// - is_witness: `target` or this replica is a witness.
-  /// - transfer_aborted: The target has not taken over within an election timeout.
-  template <class Done = detail::Wait>
-  [[nodiscard]] auto transfer_leadership(std::optional<NodeId> target = {},
-                                         const CallLimits& limits = {},
-                                         Done done = {}) const {
-    return call(std::move(done), &Replica::start_transfer_leadership, limits, target);
-  }
+  /// @}
 
-  /// Asks the leader to hand over to this replica, as Node::async_request_leadership() does, and
-  /// gives a Result<void>.
-  ///
-  /// Errors:
-  /// - no_leader: This replica knows no leader.
-  /// - peer_not_found: This replica is not a voter.
-  /// - is_witness: The replica is a witness.
-  /// - transfer_aborted: This replica has not taken over within an election timeout.
-  template <class Done = detail::Wait>
-  [[nodiscard]] auto request_leadership(const CallLimits& limits = {}, Done done = {}) const {
-    return call(std::move(done), &Replica::start_request_leadership, limits);
-  }
-
-  /// Takes a snapshot and compacts the log, as Node::async_snapshot() does, and gives the index of
-  /// the snapshot as a Result<Index>. The call needs no leader.
-  ///
-  /// Errors:
-  /// - not_supported: The state machine implements neither capture() nor async_sync().
-  /// - out_of_space, io_error: The snapshot cannot be written. The replica goes on.
-  /// - state_machine_failed: The state machine has failed or thrown. The replica stops.
-  /// - not_caught_up: The replica is joining, and has no state yet.
-  /// - overloaded: 1,000 such calls are waiting.
-  /// - damaged: The replica is not healthy (NodeStatus::health).
-  template <class Done = detail::Wait>
-  [[nodiscard]] auto snapshot(const CallLimits& limits = {}, Done done = {}) const {
-    return call(std::move(done), &Replica::start_snapshot, limits);
-  }
-
-  /// Has all replicas compute a digest of their state at one index, as Node::async_compare() does,
-  /// and gives a Result<DigestComparison>.
-  ///
-  /// Errors:
-  /// - not_supported: StateMachine::digest_version() is 0.
-  /// - Those of propose() without a session or a placement.
-  template <class Done = detail::Wait>
-  [[nodiscard]] auto compare(const CallLimits& limits = {}, Done done = {}) const {
-    return call(std::move(done), &Replica::start_compare, limits);
-  }
+  /// @name Backups and repairs of the replica on this host
+  /// @{
 
   /// Writes the state to the backup file `path`, and gives a Result<BackupInfo>. The backup has all
   /// commands that were acknowledged before the call, unless BackupOptions::may_be_stale is set.
@@ -451,6 +455,21 @@ class Replica {
   template <class Done = detail::Wait>
   [[nodiscard]] auto backup(std::string path, BackupOptions options = {}, Done done = {}) const {
     return call(std::move(done), &Replica::start_backup, std::move(path), std::move(options));
+  }
+
+  /// Takes a snapshot and compacts the log, as Node::async_snapshot() does, and gives the index of
+  /// the snapshot as a Result<Index>. The call needs no leader.
+  ///
+  /// Errors:
+  /// - not_supported: The state machine implements neither capture() nor async_sync().
+  /// - out_of_space, io_error: The snapshot cannot be written. The replica goes on.
+  /// - state_machine_failed: The state machine has failed or thrown. The replica stops.
+  /// - not_caught_up: The replica is joining, and has no state yet.
+  /// - overloaded: 1,000 such calls are waiting.
+  /// - damaged: The replica is not healthy (NodeStatus::health).
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto snapshot(const CallLimits& limits = {}, Done done = {}) const {
+    return call(std::move(done), &Replica::start_snapshot, limits);
   }
 
   /// Captures the applied state as Node::async_capture() does, and gives a
@@ -469,6 +488,55 @@ class Replica {
     return call(std::move(done), &Replica::start_capture, limits);
   }
 
+  /// Has all replicas compute a digest of their state at one index, as Node::async_compare() does,
+  /// and gives a Result<DigestComparison>.
+  ///
+  /// Errors:
+  /// - not_supported: StateMachine::digest_version() is 0.
+  /// - Those of propose() without a session or a placement.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto compare(const CallLimits& limits = {}, Done done = {}) const {
+    return call(std::move(done), &Replica::start_compare, limits);
+  }
+
+  /// Replaces this replica's state as Node::repair() does. It does not wait.
+  [[nodiscard]] Result<void> repair(std::optional<NodeId> source = {}) const;
+
+  /// Starts a repair as Node::repair_damage() does. It does not wait.
+  [[nodiscard]] Result<void> repair_damage(
+      std::string what, UntilRepaired meanwhile = UntilRepaired::stop_serving) const;
+
+  /// Ends a repair as Node::report_intact() does. It does not wait.
+  [[nodiscard]] Result<void> report_intact() const;
+
+  /// Frees disk space as Node::shrink_log() does. It does not wait.
+  [[nodiscard]] Result<void> shrink_log() const;
+
+  /// @}
+
+  /// @name Rare calls on the replica on this host
+  /// @{
+
+  /// Sends `message` to NodeOptions::answer on the member `to`, without replicating it, and gives
+  /// the reply as a Result<Bytes>. After an error, the member may still have carried the request
+  /// out.
+  ///
+  /// Errors:
+  /// - peer_not_found: `to` is not a member.
+  /// - peer_unreachable: There is no connection, or it broke before the reply came.
+  /// - timed_out: No reply came within about an election timeout.
+  /// - overloaded: Too many requests are waiting.
+  /// - message_too_large: The request or the reply exceeds NodeOptions::max_request_bytes.
+  /// - not_supported: The member has no NodeOptions::answer.
+  /// - The error that the member has replied with.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto request(NodeId to,
+                             Bytes message,
+                             const CallLimits& limits = {},
+                             Done done = {}) const {
+    return call(std::move(done), &Replica::start_request, limits, to, std::move(message));
+  }
+
   /// Stops this replica as Node::async_stop() does, and gives a Result<void>. On a host,
   /// Service::start_replica() starts it again.
   template <class Done = detail::Wait>
@@ -476,34 +544,20 @@ class Replica {
     return call(std::move(done), &Replica::start_stop);
   }
 
-  /// Replaces this replica's state as Node::repair() does. It does not wait.
-  [[nodiscard]] Result<void> repair(std::optional<NodeId> source = {}) const;
-  /// Starts a repair as Node::repair_damage() does. It does not wait.
-  [[nodiscard]] Result<void> repair_damage(
-      std::string what, UntilRepaired meanwhile = UntilRepaired::stop_serving) const;
-  /// Ends a repair as Node::report_intact() does. It does not wait.
-  [[nodiscard]] Result<void> report_intact() const;
-  /// Frees disk space as Node::shrink_log() does. It does not wait.
-  [[nodiscard]] Result<void> shrink_log() const;
-  /// Changes the priority in elections as Node::set_priority() does. It does not wait.
-  [[nodiscard]] Result<void> set_priority(std::uint32_t priority) const;
-
-  /// Returns what the replica knows now, without waiting. If the replica has failed and is no
-  /// longer running, the error `stopped` names the cause, and Service::host_status() has more.
-  [[nodiscard]] Result<NodeStatus> status() const;
-
   /// Returns the Node for a program that uses Asio, or null unless the replica is
   /// running. Using it needs node.hpp. Keep the result for one request, because the Service's
   /// destructor waits for it.
   [[nodiscard]] std::shared_ptr<Node> node() const;
 
+  /// @}
+
  private:
   friend class Service;
-  friend class assembly::RunningService;
+  friend class serving::RunningService;
   using Reader = std::function<void(const StateMachine&)>;
   using PositionedReader = std::function<void(const StateMachine&, const ReadPosition&)>;
 
-  Replica(std::shared_ptr<assembly::RunningService> service, GroupId group)
+  Replica(std::shared_ptr<serving::RunningService> service, GroupId group)
       : service_(std::move(service)), group_(group) {}
 
   [[nodiscard]] detail::Callee callee() const { return {service_.get(), group_}; }
@@ -557,8 +611,8 @@ class Replica {
 #ifdef __cpp_rtti
     const auto* own = dynamic_cast<const Machine*>(&machine);
     if (const auto* outer =
-            own == nullptr ? dynamic_cast<const SessionStateMachine*>(&machine) : nullptr)
-      own = dynamic_cast<const Machine*>(&outer->machine());
+            own == nullptr ? dynamic_cast<const StateMachineWrapper*>(&machine) : nullptr)
+      return look_at<Machine>(outer->machine(), look, value);
 #else
     const auto* own = static_cast<const Machine*>(&machine);
 #endif
@@ -639,7 +693,7 @@ class Replica {
                      const CallLimits& limits) const;
   void start_stop(detail::Answer<void> answer) const;
 
-  std::shared_ptr<assembly::RunningService> service_;
+  std::shared_ptr<serving::RunningService> service_;
   GroupId group_;
 };
 
@@ -668,8 +722,15 @@ struct ServiceOptions {
 /// and may make blocking calls. Thread-safe.
 class Service : public Replica {
  public:
+  /// @name Starting and stopping
+  /// @{
+
   /// Starts a member as launch() does, and blocks while it reads its log. An error's message names
   /// the option or the file, and the remedy.
+  ///
+  ///     LaunchOptions options;
+  ///     options.state_machine = [](const StateMachineHome&) { return std::make_unique<Counter>();
+  ///     }; const Result<Service> member = Service::start(options);
   ///
   /// Errors:
   /// - invalid_option: An option is invalid, or contradicts the data directory.
@@ -685,8 +746,14 @@ class Service : public Replica {
   /// - overloaded: The system cannot start another thread.
   /// - The errors of the state machine and of the seed.
   [[nodiscard]] static Result<Service> start(LaunchOptions member, ServiceOptions options = {});
+
   /// Starts a host as launch_host() does, and blocks while it reads its log. The replicas then
   /// start in the background. An error's message names the option or the file, and the remedy.
+  ///
+  ///     HostLaunchOptions options;
+  ///     options.placement = {.groups = 64, .replicas = 3};
+  ///     options.state_machine = [](GroupId, const auto&) { return std::make_unique<Counter>(); };
+  ///     const Result<Service> host = Service::start(options);
   ///
   /// Errors:
   /// - invalid_option: An option is invalid, or contradicts the data directory.
@@ -700,27 +767,126 @@ class Service : public Replica {
   /// - overloaded: The system cannot start another thread.
   [[nodiscard]] static Result<Service> start(HostLaunchOptions host, ServiceOptions options = {});
 
-  /// Takes over a running service. `other` may only be destroyed afterwards.
-  Service(Service&& other) noexcept = default;
-  Service(const Service&) = delete;
-  Service& operator=(const Service&) = delete;
-  Service& operator=(Service&&) = delete;
-  /// Stops as Node::async_stop() does, answers all calls, waits for the callbacks and destroys the
-  /// state machines. It must not run in a callback.
-  ~Service();
-
   /// Blocks until SIGINT or SIGTERM arrives or the service fails, and then stops it. The exit
   /// status that it returns, and the other signals, are those of raftkit::run_until_signal(). Only
   /// this call and run_with_input() handle signals. Call one of them, and at most once.
+  ///
+  ///     return service.run_until_signal();
   [[nodiscard]] int run_until_signal();
+
   /// Does the same for a program that reads its standard input. It calls `read` on this thread with
   /// a stream of that input, and returns when `read` does. A signal or a failure of the service
   /// ends the stream. Under systemd, and as process 1 of a container, nothing else ends it.
   [[nodiscard]] int run_with_input(const std::function<void(std::istream&)>& read);
 
+  /// Takes over a running service. `other` may only be destroyed afterwards.
+  Service(Service&& other) noexcept = default;
+  Service(const Service&) = delete;
+  Service& operator=(const Service&) = delete;
+  Service& operator=(Service&&) = delete;
+
+  /// Stops as Node::async_stop() does, answers all calls, waits for the callbacks and destroys the
+  /// state machines. It must not run in a callback.
+  ~Service();
+
+  /// @}
+
+  /// @name A cluster that places its groups
+  /// @{
+
+  /// Returns the status of the placed cluster, on any host and without waiting. Without
+  /// PlacementOptions, the error is not_supported.
+  [[nodiscard]] Result<ClusterStatus> cluster_status() const;
+
+  /// Has the cluster create those of `groups` that it lacks. It blocks until they are in the list
+  /// of hosts. Other hosts learn of them within an election timeout.
+  ///
+  /// Errors:
+  /// - removed: One of the groups was removed earlier. The others are added.
+  /// - not_supported: The Service has no PlacementOptions.
+  /// - Those of propose(), for the list of hosts. The call can then be repeated.
+  [[nodiscard]] Result<void> add_groups(const std::vector<GroupId>& groups,
+                                        const CallLimits& limits = {});
+
+  /// Removes groups with all their data, also if they have no quorum. That cannot be undone, and
+  /// their IDs cannot be used again. It blocks until the removal is recorded. Each host erases its
+  /// replicas when it learns of that, and its commands and queries for them then fail with
+  /// not_found. A group that is removed already is no error.
+  ///
+  /// Errors:
+  /// - not_found: The cluster has never had one of the groups. None is removed.
+  /// - not_supported: The Service has no PlacementOptions.
+  /// - Those of propose(), for the list of hosts. The groups may be removed, and the call can be
+  ///   repeated.
+  [[nodiscard]] Result<void> remove_groups(const std::vector<GroupId>& groups,
+                                           const CallLimits& limits = {});
+
+  /// Has the cluster move all replicas off `host`, which may be dead. With `is_retired` false, the
+  /// host gets replicas again. The call blocks until the cluster has recorded that. Stop a retired
+  /// host when its ClusterStatus::Host::is_empty is true.
+  ///
+  /// Errors:
+  /// - peer_not_found: The cluster has no such host.
+  /// - not_supported: The Service has no PlacementOptions.
+  /// - Those of propose(), for the list of hosts. The call can then be repeated.
+  [[nodiscard]] Result<void> retire(NodeId host,
+                                    bool is_retired = true,
+                                    const CallLimits& limits = {});
+
+  /// Keeps the cluster from beginning moves. With `is_paused` false, the cluster goes on. The call
+  /// blocks until the cluster has recorded that.
+  ///
+  /// Errors:
+  /// - not_supported: The Service has no PlacementOptions.
+  /// - Those of propose(), for the list of hosts. The call can then be repeated.
+  [[nodiscard]] Result<void> pause_placement(bool is_paused = true, const CallLimits& limits = {});
+
+  /// Writes all groups and a manifest into `directory` on this host, and blocks meanwhile. The
+  /// backup is the state of the cluster at one instant during the call, for which all writes pause
+  /// briefly. An earlier backup there stays valid until the new one is complete.
+  ///
+  /// Errors:
+  /// - unavailable: The cluster has no groups.
+  /// - no_leader, timed_out, peer_unreachable: A group has not given its state in ten attempts. The
+  ///   message says whether BackupOptions::may_be_torn may help.
+  /// - already_locked: Another backup is being written into `directory`.
+  /// - out_of_space, io_error: A file cannot be written.
+  /// - Those of capture(), for any group.
+  /// - not_supported: The Service has no PlacementOptions.
+  [[nodiscard]] Result<void> backup_cluster(const std::string& directory,
+                                            const BackupOptions& options = {});
+
+  /// @}
+
+  /// @name This member or host
+  /// @{
+
+  /// Returns the ID, the name and the peer URLs of this host or member. Other hosts need them to
+  /// move a replica here.
+  [[nodiscard]] Member self() const;
+
   /// Keeps Membership::level from rising above `level`, or ends that hold, as Node::hold_level() or
   /// Host::hold_level() does.
   void hold_level(std::optional<std::uint32_t> level);
+
+  /// Returns the status of the host as a whole. On a member the error is not_supported.
+  [[nodiscard]] Result<HostStatus> host_status() const;
+
+  /// Returns the status of each stored replica, as Host::replicas() does. A member has one.
+  [[nodiscard]] std::vector<NodeStatus> replicas() const;
+
+  /// Returns the groups that have data here, as Host::stored_groups() does. A member has only group
+  /// 0.
+  [[nodiscard]] std::vector<GroupId> stored_groups() const;
+
+  /// Returns the hosts with which the cluster began, from HostInstance::founding_hosts(). The list
+  /// is empty on a member.
+  [[nodiscard]] std::vector<Member> founding_hosts() const;
+
+  /// @}
+
+  /// @name Placing replicas yourself
+  /// @{
 
   /// Creates, restores or restarts a replica as Host::async_start_replica() does, and gives a
   /// Result<void>. It waits for no other host, and takes no CallLimits.
@@ -775,79 +941,10 @@ class Service : public Replica {
         });
   }
 
-  /// Returns the ID, the name and the peer URLs of this host or member. Other hosts need them to
-  /// move a replica here.
-  [[nodiscard]] Member self() const;
-  /// Returns the hosts with which the cluster began, from HostInstance::founding_hosts(). The list
-  /// is empty on a member.
-  [[nodiscard]] std::vector<Member> founding_hosts() const;
-  /// Returns the groups that have data here, as Host::stored_groups() does. A member has only group
-  /// 0.
-  [[nodiscard]] std::vector<GroupId> stored_groups() const;
-  /// Returns the status of each stored replica, as Host::replicas() does. A member has one.
-  [[nodiscard]] std::vector<NodeStatus> replicas() const;
-  /// Returns the status of the host as a whole. On a member the error is not_supported.
-  [[nodiscard]] Result<HostStatus> host_status() const;
-
-  /// Returns the status of the placed cluster, on any host and without waiting. Without
-  /// PlacementOptions, the error is not_supported.
-  [[nodiscard]] Result<ClusterStatus> cluster_status() const;
-  /// Has the cluster create those of `groups` that it lacks. It blocks until they are in the list
-  /// of hosts. Other hosts learn of them within an election timeout.
-  ///
-  /// Errors:
-  /// - removed: One of the groups was removed earlier. The others are added.
-  /// - not_supported: The Service has no PlacementOptions.
-  /// - Those of propose(), for the list of hosts. The call can then be repeated.
-  [[nodiscard]] Result<void> add_groups(const std::vector<GroupId>& groups,
-                                        const CallLimits& limits = {});
-  /// Removes groups with all their data, also if they have no quorum. That cannot be undone, and
-  /// their IDs cannot be used again. It blocks until the removal is recorded. Each host erases its
-  /// replicas when it learns of that, and its commands and queries for them then fail with
-  /// not_found. A group that is removed already is no error.
-  ///
-  /// Errors:
-  /// - not_found: The cluster has never had one of the groups. None is removed.
-  /// - not_supported: The Service has no PlacementOptions.
-  /// - Those of propose(), for the list of hosts. The groups may be removed, and the call can be
-  ///   repeated.
-  [[nodiscard]] Result<void> remove_groups(const std::vector<GroupId>& groups,
-                                           const CallLimits& limits = {});
-  /// Has the cluster move all replicas off `host`, which may be dead. With `is_retired` false, the
-  /// host gets replicas again. The call blocks until the cluster has recorded that. Stop a retired
-  /// host when its ClusterStatus::Host::is_empty is true.
-  ///
-  /// Errors:
-  /// - peer_not_found: The cluster has no such host.
-  /// - not_supported: The Service has no PlacementOptions.
-  /// - Those of propose(), for the list of hosts. The call can then be repeated.
-  [[nodiscard]] Result<void> retire(NodeId host,
-                                    bool is_retired = true,
-                                    const CallLimits& limits = {});
-  /// Keeps the cluster from beginning moves. With `is_paused` false, the cluster goes on. The call
-  /// blocks until the cluster has recorded that.
-  ///
-  /// Errors:
-  /// - not_supported: The Service has no PlacementOptions.
-  /// - Those of propose(), for the list of hosts. The call can then be repeated.
-  [[nodiscard]] Result<void> pause_placement(bool is_paused = true, const CallLimits& limits = {});
-  /// Writes all groups and a manifest into `directory` on this host, and blocks meanwhile. The
-  /// backup is the state of the cluster at one instant during the call, for which all writes pause
-  /// briefly. An earlier backup there stays valid until the new one is complete.
-  ///
-  /// Errors:
-  /// - unavailable: The cluster has no groups.
-  /// - no_leader, timed_out, peer_unreachable: A group has not given its state in ten attempts. The
-  ///   message says whether BackupOptions::may_be_torn may help.
-  /// - already_locked: Another backup is being written into `directory`.
-  /// - out_of_space, io_error: A file cannot be written.
-  /// - Those of capture(), for any group.
-  /// - not_supported: The Service has no PlacementOptions.
-  [[nodiscard]] Result<void> backup_cluster(const std::string& directory,
-                                            const BackupOptions& options = {});
+  /// @}
 
  private:
-  explicit Service(std::shared_ptr<assembly::RunningService> service)
+  explicit Service(std::shared_ptr<serving::RunningService> service)
       : Replica(std::move(service), GroupId{0}) {}
 
   void begin_replica(detail::Answer<void> answer, GroupId group, ReplicaOptions options);

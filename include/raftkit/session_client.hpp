@@ -1,5 +1,7 @@
 // A client with a session, in the process of a member: its commands are applied once, however often
 // they must be proposed.
+//
+// Tier: expert.
 #pragma once
 
 #include <chrono>
@@ -18,7 +20,7 @@
 
 namespace raftkit {
 
-namespace assembly {
+namespace serving {
 class RunningService;
 }
 namespace runtime {
@@ -175,7 +177,7 @@ class Session {
   [[nodiscard]] SessionId id() const;
 
  private:
-  friend class assembly::RunningService;
+  friend class serving::RunningService;
   class Impl;
   explicit Session(std::shared_ptr<Impl> impl);
   Session(Node& node,

@@ -5,6 +5,8 @@
 // are answered as the first one was. SessionStateMachine keeps the answers; raftkit's `Session`
 // (session_client.hpp) is a client in the same process as a Node, and the requests and answers
 // below are for clients that reach the members by a protocol of the embedder's.
+//
+// Tier: start.
 #pragma once
 
 #include <chrono>
@@ -207,10 +209,10 @@ class ClusterClock {
 ///
 /// Memory: per session some hundred bytes, and the answers that SessionOptions allow, each with
 /// some hundred bytes of its own. A snapshot copies the table, but for the answers themselves,
-/// before it is written.
+/// before it is written. A digest does not cover the sessions.
 ///
 /// Threads: as StateMachine; clock() on any.
-class SessionStateMachine final : public StateMachine {
+class SessionStateMachine final : public StateMachineWrapper {
  public:
   /// `machine` must outlive this. `clock` is this replica's own. If it is null, the proposers'
   /// stamps count. Errors: not_supported: `machine` is on_disk. Such a one keeps its applied index
@@ -218,7 +220,13 @@ class SessionStateMachine final : public StateMachine {
   /// a command could be applied again.
   [[nodiscard]] static Result<std::unique_ptr<SessionStateMachine>> create(
       StateMachine& machine, std::shared_ptr<ClusterClock> clock);
-  /// The same, and owns it.
+  /// Does the same, and owns `machine`.
+  ///
+  ///     LaunchOptions options;
+  ///     options.state_machine = [](const StateMachineHome&) {
+  ///       auto counter = std::make_unique<Counter>();
+  ///       return SessionStateMachine::create(std::move(counter), make_cluster_clock()).value();
+  ///     };
   [[nodiscard]] static Result<std::unique_ptr<SessionStateMachine>> create(
       std::unique_ptr<StateMachine> machine, std::shared_ptr<ClusterClock> clock);
 
@@ -233,50 +241,19 @@ class SessionStateMachine final : public StateMachine {
   [[nodiscard]] Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta) override;
   /// Returns the command versions of the wrapped state machine, adapted with in_sessions().
   [[nodiscard]] CommandVersions command_versions() const override {
-    return in_sessions(machine_->command_versions());
+    return in_sessions(machine().command_versions());
   }
-  /// Returns the digest version of the wrapped state machine.
-  [[nodiscard]] std::uint32_t digest_version() const override { return machine_->digest_version(); }
-  /// Captures the digest of the wrapped state machine. It does not cover the sessions.
-  [[nodiscard]] Result<std::unique_ptr<DigestSource>> capture_digest(
-      const SnapshotMeta& meta) override {
-    return machine_->capture_digest(meta);
-  }
+  /// Returns false, because a snapshot begins with the sessions.
+  [[nodiscard]] bool has_file_snapshots() const override { return false; }
 
-  [[nodiscard]] StateMachine& machine() { return *machine_; }
-  [[nodiscard]] const StateMachine& machine() const { return *machine_; }
   [[nodiscard]] const std::shared_ptr<ClusterClock>& clock() const { return clock_; }
   /// Returns the clock of the sessions.
   [[nodiscard]] std::shared_ptr<ClusterClock> clock_of_sessions() const override { return clock_; }
-  /// Returns the answer of the wrapped state machine.
-  [[nodiscard]] Result<Bytes> answer_query(const Bytes& query) const override {
-    return machine_->answer_query(query);
-  }
-  /// Pins the state of the wrapped state machine.
-  [[nodiscard]] std::shared_ptr<const void> pin_state_for_thread() const override {
-    return machine_->pin_state_for_thread();
-  }
-  /// Returns the answer of the wrapped state machine.
-  [[nodiscard]] bool survives_full_disk() const override { return machine_->survives_full_disk(); }
-  /// Asks the wrapped state machine.
-  void require_room_to_apply() override { machine_->require_room_to_apply(); }
-  /// Returns the answer of the wrapped state machine.
-  [[nodiscard]] std::optional<TimedCommand> next_timed_command() const override {
-    return machine_->next_timed_command();
-  }
-  /// Returns the answer of the wrapped state machine.
-  [[nodiscard]] bool answers_queries_in_parallel() const override {
-    return machine_->answers_queries_in_parallel();
-  }
 
  private:
   class Impl;
-  SessionStateMachine(std::unique_ptr<StateMachine> owned,
-                      StateMachine& machine,
-                      std::shared_ptr<ClusterClock> clock);
+  SessionStateMachine(StateMachineWrapper wrapped, std::shared_ptr<ClusterClock> clock);
 
-  std::unique_ptr<StateMachine> owned_;  // null: somebody else's
-  StateMachine* machine_;
   std::shared_ptr<ClusterClock> clock_;
   std::unique_ptr<Impl> impl_;
 };

@@ -1,4 +1,6 @@
 // The interface of a log that all groups of a Host share.
+//
+// Tier: expert.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,6 @@
 // Snapshots as streams: no interface takes or returns one as a buffer.
+//
+// Tier: extend.
 #pragma once
 
 #include <cstddef>

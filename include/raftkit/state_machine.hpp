@@ -1,4 +1,6 @@
 // The interface of the state machine, which the application implements and raftkit replicates.
+//
+// Tier: start.
 #pragma once
 
 #include <cstdint>
@@ -7,6 +9,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "raftkit/bytes.hpp"
@@ -79,27 +82,30 @@ class StateMachine {
  public:
   virtual ~StateMachine() = default;
 
+  /// @name What most state machines implement
+  /// @{
+
   /// Applies `commands` in order; `results[i]` becomes the answer to the caller who proposed
   /// `commands[i]`. A payload may be kept: it shares the memory of its entry, and holds no other.
   /// After this call everything up to `last` counts as applied (entries of raftkit's
   /// own are not shown, so `last` may lie beyond the last command; commands may be empty). An
   /// on-disk state machine stores `last.index` atomically with the effects.
+  ///
+  ///     void apply(std::span<const Command> commands, EntryId, std::span<Bytes> results) override
+  ///     {
+  ///       for (std::size_t i = 0; i < commands.size(); ++i)
+  ///         results[i] = Bytes::copy_of(std::to_string(++sum));
+  ///     }
   virtual void apply(std::span<const Command> commands, EntryId last, std::span<Bytes> results) = 0;
-
-  [[nodiscard]] virtual StateMachineKind kind() const { return StateMachineKind::in_memory; }
-
-  /// on_disk: the index this state includes, or 0 if empty. Called only before the node starts.
-  /// The node does not start if this contradicts kind().
-  [[nodiscard]] virtual Result<Index> applied_index();
-
-  /// on_disk: makes everything applied so far durable; completes, on any thread, with an index up
-  /// to which it is. The default completes with not_supported.
-  virtual void async_sync(std::function<void(Result<Index>)> done);
 
   /// The state as it is now, to be read by another thread while apply goes on. Must not take long:
   /// hold a version, copy a map, fork a store. `meta` tells what "now" is; the source returns it
   /// from meta(). The default answers not_supported: the log then is never compacted, and a node
   /// that has lost its place in the log cannot be helped.
+  ///
+  ///     Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override {
+  ///       return make_snapshot_source(meta, Bytes::copy_of(std::to_string(sum)));
+  ///     }
   ///
   /// `meta.last` is always the present state, never an earlier or a later one: the `last` of the
   /// latest apply(), or that of the snapshot if a restore() came after it. Before either it is at
@@ -113,6 +119,13 @@ class StateMachine {
   /// Replaces the whole state by the content that follows, when the sink commits; on_disk: durably,
   /// and applied_index() is meta.last.index from then on. Until then the old state stays.
   ///
+  ///     Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta&) override {
+  ///       return make_snapshot_sink([this](const std::string& saved) {
+  ///         sum = std::stoi(saved);
+  ///         return Result<void>();
+  ///       });
+  ///     }
+  ///
   /// The node writes, commits and destroys the sink on the apply worker, and calls no other method
   /// of the state machine in between. It calls restore() only when the whole snapshot is durable in
   /// the SnapshotStore, and keeps it there until the sink has committed. A state machine on disk
@@ -121,15 +134,94 @@ class StateMachine {
   /// holds the previous snapshot until the new one is complete, and then keeps the new one.
   [[nodiscard]] virtual Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta);
 
+  /// Answers Replica::query() and Replica::watch(), which may come from another host. It runs as a
+  /// linearizable read, and its error goes to the caller. ClusterClock::now() of the sessions'
+  /// clock tells it the cluster time.
+  ///
+  ///     Result<Bytes> answer_query(const Bytes&) const override {
+  ///       return Bytes::copy_of(std::to_string(sum));
+  ///     }
+  [[nodiscard]] virtual Result<Bytes> answer_query(const Bytes& /*query*/) const {
+    return Error(Errc::not_supported, "the state machine does not implement answer_query()");
+  }
+
+  /// Returns the state's next deadline and the command for it, or nothing. The leader calls this
+  /// after each apply(), and proposes the command once when the cluster time reaches the deadline.
+  /// Other commands may overtake it, so it must check Command::cluster_time to see what is due. If
+  /// a deadline is due afterwards, its command follows at once. After 1,000 equal commands for one
+  /// deadline, each further one waits for a heartbeat interval.
+  /// The state machine needs sessions with a clock.
+  ///
+  ///     std::optional<TimedCommand> next_timed_command() const override {
+  ///       if (deadline == 0) return std::nullopt;
+  ///       return TimedCommand{deadline, Bytes::copy_of("expire")};
+  ///     }
+  [[nodiscard]] virtual std::optional<TimedCommand> next_timed_command() const {
+    return std::nullopt;
+  }
+
+  /// Returns the versions of the commands that this state machine can apply. The thread that
+  /// creates the node calls it. The node stops with not_supported if the group's level is above
+  /// CommandVersions::newest.
+  ///
+  ///     CommandVersions command_versions() const override {
+  ///       return {.newest = 1, .of = [](const Bytes& it) { return it.view() == "reset" ? 1U : 0U;
+  ///       }};
+  ///     }
+  [[nodiscard]] virtual CommandVersions command_versions() const { return {}; }
+
+  /// @}
+
+  /// @name A state on disk
+  /// @{
+
+  [[nodiscard]] virtual StateMachineKind kind() const { return StateMachineKind::in_memory; }
+
+  /// on_disk: the index this state includes, or 0 if empty. Called only before the node starts.
+  /// The node does not start if this contradicts kind().
+  [[nodiscard]] virtual Result<Index> applied_index();
+
+  /// on_disk: makes everything applied so far durable; completes, on any thread, with an index up
+  /// to which it is. The default completes with not_supported.
+  virtual void async_sync(std::function<void(Result<Index>)> done);
+
   /// on_disk: return true if capture() and restore() use storage::FileSnapshots
   /// (file_snapshot.hpp). launch() then stores a received snapshot once instead of twice. The
   /// thread that creates the node calls it.
   [[nodiscard]] virtual bool has_file_snapshots() const { return false; }
 
-  /// Returns the versions of the commands that this state machine can apply. The thread that
-  /// creates the node calls it. The node stops with not_supported if the group's level is above
-  /// CommandVersions::newest.
-  [[nodiscard]] virtual CommandVersions command_versions() const { return {}; }
+  /// Return true if the state machine has lost nothing when async_sync(), capture(), restore() or
+  /// their sources and sinks fail with out_of_space. The node then repeats the work later, instead
+  /// of stopping. Threads: any.
+  [[nodiscard]] virtual bool survives_full_disk() const { return false; }
+
+  /// The node calls this before apply(). Throw DiskFull to pause the replica without interrupting a
+  /// call of apply().
+  virtual void require_room_to_apply() {}
+
+  /// A state machine with sessions returns their clock, so that Service proposes its commands in a
+  /// session. Threads: any.
+  [[nodiscard]] virtual std::shared_ptr<ClusterClock> clock_of_sessions() const { return nullptr; }
+
+  /// @}
+
+  /// @name Reads beside the commands
+  /// @{
+
+  /// Return true if answer_query() may run on several threads while any other method does. Queries
+  /// and watches then do not hold up commands, and each runs inside pin_state_for_thread(). That is
+  /// safe for a RocksDbStateMachine whose queries read only database(). The thread that creates the
+  /// node calls it.
+  [[nodiscard]] virtual bool answers_queries_in_parallel() const { return false; }
+
+  /// A thread-safe state machine may override this, so that the calling thread reads one state for
+  /// as long as it keeps the result. Replica::read_in_parallel() calls it. Threads: any.
+  [[nodiscard]] virtual std::shared_ptr<const void> pin_state_for_thread() const { return nullptr; }
+
+  /// @}
+
+  /// @name Comparing replicas
+  /// @{
 
   /// Return 1 to have the replicas compared, and the next number whenever a release changes
   /// capture_digest(). Only equal versions are compared. The thread that creates the node calls it.
@@ -141,45 +233,72 @@ class StateMachine {
   [[nodiscard]] virtual Result<std::unique_ptr<DigestSource>> capture_digest(
       const SnapshotMeta& meta);
 
-  /// A state machine with sessions returns their clock, so that Service proposes its commands in a
-  /// session. Threads: any.
-  [[nodiscard]] virtual std::shared_ptr<ClusterClock> clock_of_sessions() const { return nullptr; }
+  /// @}
+};
 
-  /// A thread-safe state machine may override this, so that the calling thread reads one state for
-  /// as long as it keeps the result. Replica::read_in_parallel() calls it. Threads: any.
-  [[nodiscard]] virtual std::shared_ptr<const void> pin_state_for_thread() const { return nullptr; }
+/// Forwards every call to another state machine. Derive from it, and override what should differ.
+/// Replica::read() finds the wrapped one. Threads: as for StateMachine.
+///
+/// A wrapper with a state of its own must include that state in capture(), restore() and
+/// async_sync(). It must also return false from survives_full_disk(), unless that holds for its own
+/// files too.
+class StateMachineWrapper : public StateMachine {
+ public:
+  /// Owns `machine`, which must not be null.
+  explicit StateMachineWrapper(std::unique_ptr<StateMachine> machine)
+      : owned_(std::move(machine)), machine_(owned_.get()) {}
+  /// `machine` must outlive the wrapper.
+  explicit StateMachineWrapper(StateMachine* machine) : machine_(machine) {}
 
-  /// Answers Replica::query() and Replica::watch(), which may come from another host. It runs as a
-  /// linearizable read, and its error goes to the caller. ClusterClock::now() of the sessions'
-  /// clock tells it the cluster time.
-  [[nodiscard]] virtual Result<Bytes> answer_query(const Bytes& /*query*/) const {
-    return Error(Errc::not_supported, "the state machine does not implement answer_query()");
+  /// Returns the wrapped state machine.
+  [[nodiscard]] StateMachine& machine() { return *machine_; }
+  /// Returns the wrapped state machine.
+  [[nodiscard]] const StateMachine& machine() const { return *machine_; }
+
+  void apply(std::span<const Command> commands, EntryId last, std::span<Bytes> results) override {
+    machine_->apply(commands, last, results);
+  }
+  [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override {
+    return machine_->capture(meta);
+  }
+  [[nodiscard]] Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta) override {
+    return machine_->restore(meta);
+  }
+  [[nodiscard]] Result<Bytes> answer_query(const Bytes& query) const override {
+    return machine_->answer_query(query);
+  }
+  [[nodiscard]] std::optional<TimedCommand> next_timed_command() const override {
+    return machine_->next_timed_command();
+  }
+  [[nodiscard]] CommandVersions command_versions() const override {
+    return machine_->command_versions();
+  }
+  [[nodiscard]] StateMachineKind kind() const override { return machine_->kind(); }
+  [[nodiscard]] Result<Index> applied_index() override { return machine_->applied_index(); }
+  void async_sync(std::function<void(Result<Index>)> done) override {
+    machine_->async_sync(std::move(done));
+  }
+  [[nodiscard]] bool has_file_snapshots() const override { return machine_->has_file_snapshots(); }
+  [[nodiscard]] bool survives_full_disk() const override { return machine_->survives_full_disk(); }
+  void require_room_to_apply() override { machine_->require_room_to_apply(); }
+  [[nodiscard]] std::shared_ptr<ClusterClock> clock_of_sessions() const override {
+    return machine_->clock_of_sessions();
+  }
+  [[nodiscard]] bool answers_queries_in_parallel() const override {
+    return machine_->answers_queries_in_parallel();
+  }
+  [[nodiscard]] std::shared_ptr<const void> pin_state_for_thread() const override {
+    return machine_->pin_state_for_thread();
+  }
+  [[nodiscard]] std::uint32_t digest_version() const override { return machine_->digest_version(); }
+  [[nodiscard]] Result<std::unique_ptr<DigestSource>> capture_digest(
+      const SnapshotMeta& meta) override {
+    return machine_->capture_digest(meta);
   }
 
-  /// Return true if the state machine has lost nothing when async_sync(), capture(), restore() or
-  /// their sources and sinks fail with out_of_space. The node then repeats the work later, instead
-  /// of stopping. Threads: any.
-  [[nodiscard]] virtual bool survives_full_disk() const { return false; }
-
-  /// The node calls this before apply(). Throw DiskFull to pause the replica without interrupting a
-  /// call of apply().
-  virtual void require_room_to_apply() {}
-
-  /// Returns the state's next deadline and the command for it, or nothing. The leader calls this
-  /// after each apply(), and proposes the command once when the cluster time reaches the deadline.
-  /// Other commands may overtake it, so it must check Command::cluster_time to see what is due. If
-  /// a deadline is due afterwards, its command follows at once. After 1,000 equal commands for one
-  /// deadline, each further one waits for a heartbeat interval.
-  /// The state machine needs sessions with a clock.
-  [[nodiscard]] virtual std::optional<TimedCommand> next_timed_command() const {
-    return std::nullopt;
-  }
-
-  /// Return true if answer_query() may run on several threads while any other method does. Queries
-  /// and watches then do not hold up commands, and each runs inside pin_state_for_thread(). That is
-  /// safe for a RocksDbStateMachine whose queries read only database(). The thread that creates the
-  /// node calls it.
-  [[nodiscard]] virtual bool answers_queries_in_parallel() const { return false; }
+ private:
+  std::unique_ptr<StateMachine> owned_;
+  StateMachine* machine_;
 };
 
 /// Where a state machine may keep its data.

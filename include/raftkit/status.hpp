@@ -1,4 +1,6 @@
 // The status of a RawNode: its role, its log and the progress of its followers.
+//
+// Tier: expert.
 #pragma once
 
 #include <cstdint>

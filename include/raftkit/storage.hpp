@@ -1,4 +1,6 @@
 // The stores that come with raftkit.
+//
+// Tier: expert.
 #pragma once
 
 #include <cstddef>

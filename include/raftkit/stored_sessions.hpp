@@ -1,4 +1,6 @@
 // Client sessions for an on-disk state machine, which persists them in its own store.
+//
+// Tier: extend.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,6 @@
 // A TCP stream with optional TLS, for the peer transport and the application's own ports.
+//
+// Tier: expert.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,6 @@
 // The transport that raftkit brings: TCP, with an HTTP/1.1 front like that of etcd's peer port.
+//
+// Tier: expert.
 #pragma once
 
 #include <chrono>

@@ -1,4 +1,6 @@
 // TLS options: certificates, trusted CAs, CRLs, protocol versions and cipher suites.
+//
+// Tier: extend.
 #pragma once
 
 #include <chrono>

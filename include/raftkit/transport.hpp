@@ -1,4 +1,6 @@
 // The interface of the transport, which carries messages and snapshots between nodes.
+//
+// Tier: expert.
 #pragma once
 
 #include <cstdint>

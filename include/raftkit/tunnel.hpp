@@ -1,4 +1,6 @@
 // The interface that lets raftkit's transport run over the application's own connections.
+//
+// Tier: extend.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,7 @@
 // The numbers of the protocol. Each is a type of its own, so that a term cannot stand where an
 // index belongs; and each prints the way etcd's tools print it (member IDs in hexadecimal).
+//
+// Tier: start.
 #pragma once
 
 #include <compare>

@@ -1,4 +1,6 @@
 // The version of these headers. The build reads its own version from here.
+//
+// Tier: extend.
 #pragma once
 
 // NOLINTBEGIN(cppcoreguidelines-macro-usage): they are for #if

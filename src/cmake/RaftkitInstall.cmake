@@ -68,7 +68,7 @@ foreach(library IN LISTS recorded)
 endforeach()
 configure_file(cmake/raftkit-config.cmake.in ${PROJECT_BINARY_DIR}/raftkit-config.cmake @ONLY)
 # Programs that were written for an earlier release compile with this one.
-write_basic_package_version_file(${PROJECT_BINARY_DIR}/raftkit-config-version.cmake COMPATIBILITY SameMajorVersion)
+write_basic_package_version_file(${PROJECT_BINARY_DIR}/raftkit-config-version.cmake COMPATIBILITY AnyNewerVersion)
 
 # raftkit_pkg_config(<name> <description> <target>...): the file <name>.pc, which works wherever the installation is moved.
 function(raftkit_pkg_config name description)

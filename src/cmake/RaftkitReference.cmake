@@ -1,27 +1,32 @@
 # Writes the API reference: cmake -DDOXYGEN=PROGRAM -DVERSION=X.Y.Z -DOUTPUT=DIRECTORY -P RaftkitReference.cmake
-# Its first page is reference_introduction.md, followed by the guide's list of headers by task.
+# Its first page is reference_introduction.md, followed by the headers of each tier.
 get_filename_component(root ${CMAKE_CURRENT_LIST_DIR}/../.. ABSOLUTE)
 
-file(READ ${root}/docs/embedding.md guide)
-if(NOT guide MATCHES "\n## Which header to include\n(.*)")
-  message(FATAL_ERROR "docs/embedding.md has no section 'Which header to include'.")
-endif()
-string(REGEX REPLACE "\n## .*" "" tasks "${CMAKE_MATCH_1}")
-string(REGEX REPLACE "\\[([^]]*)\\]\\([^)]*\\)" "\\1" tasks "${tasks}")  # The manual's pages are not part of the reference.
-string(REPLACE "\n### " "\n## " tasks "${tasks}")
-file(READ ${CMAKE_CURRENT_LIST_DIR}/reference_introduction.md introduction)
-set(page "${introduction}\n# Which header to include\n${tasks}")
+set(about_start "All that a first program needs. `service.hpp` includes the others, except those for RocksDB and the simulator.")
+set(about_extend "The options, hooks and helpers that extend a `Service`.")
+set(about_expert "The layers below `Service`, and the interfaces for your own storage and transport.")
 
-# The comment at the top of a header describes it. Indented lines in it are an example.
+# The comment at the top of a header describes it, and names its tier. Indented lines in it are an example.
 file(GLOB headers RELATIVE ${root}/include ${root}/include/raftkit/*.hpp ${root}/include/raftkit/testing/*.hpp)
 foreach(header IN LISTS headers)
   file(READ ${root}/include/${header} text)
-  if(NOT text MATCHES "^(//[^\n]*\n)+")
-    message(FATAL_ERROR "${header} does not begin with a comment that describes it.")
+  if(NOT text MATCHES "^((//[^\n]*\n)+)//\n// Tier: ([a-z]+)\\.\n")
+    message(FATAL_ERROR "${header} does not begin with a comment that describes it and names its tier.")
   endif()
-  string(REPLACE "\n//" "\n///" comment "\n${CMAKE_MATCH_0}")
+  set(tier ${CMAKE_MATCH_3})
+  string(REPLACE "\n//" "\n///" comment "\n${CMAKE_MATCH_1}")
   string(REPLACE "\n///   " "\n///     " comment "${comment}")
-  string(APPEND descriptions "/// @file ${header}${comment}\n")
+  string(APPEND descriptions "/// @file ${header}\n/// @ingroup ${tier}${comment}\n")
+  string(REPLACE "\n/// " " " sentence "${comment}")
+  string(REGEX REPLACE "\\.[ \n].*" "." sentence "${sentence}")
+  string(REPLACE "raftkit/" "" name ${header})
+  string(APPEND rows_${tier} "| @ref ${header} \"${name}\" |${sentence} |\n")
+endforeach()
+
+file(READ ${CMAKE_CURRENT_LIST_DIR}/reference_introduction.md page)
+foreach(tier IN ITEMS start extend expert)
+  string(APPEND page "\n# The tier ${tier}\n\n${about_${tier}}\n\n| Header | Contents |\n|---|---|\n${rows_${tier}}")
+  string(APPEND descriptions "/// @defgroup ${tier} The tier ${tier}\n/// ${about_${tier}}\n\n")
 endforeach()
 
 file(REMOVE_RECURSE ${OUTPUT}/api)
@@ -34,13 +39,14 @@ PROJECT_NUMBER = ${VERSION}
 INPUT = files.dox namespaces.dox \"${root}/include\"
 RECURSIVE = YES
 EXCLUDE = \"${root}/include/raftkit/detail\"
-EXCLUDE_SYMBOLS = detail runtime
+EXCLUDE_SYMBOLS = detail runtime serving
 STRIP_FROM_PATH = \"${root}/include\" .
 STRIP_FROM_INC_PATH = \"${root}/include\"
 FORCE_LOCAL_INCLUDES = YES
 EXTRACT_ALL = YES
 JAVADOC_AUTOBRIEF = YES
 SORT_MEMBER_DOCS = NO
+SUBGROUPING = NO
 STRIP_CODE_COMMENTS = NO
 CASE_SENSE_NAMES = YES
 HTML_OUTPUT = api

@@ -8,8 +8,8 @@
 #include <optional>
 #include <span>
 
+#include "raftkit/detail/small_vector.hpp"
 #include "raftkit/membership.hpp"
-#include "raftkit/small_vector.hpp"
 #include "raftkit/types.hpp"
 
 namespace raftkit::core {

@@ -5,8 +5,8 @@
 #include <optional>
 #include <string_view>
 
+#include "raftkit/detail/small_vector.hpp"
 #include "raftkit/membership.hpp"
-#include "raftkit/small_vector.hpp"
 
 #include "core/quorum.hpp"
 

@@ -13,10 +13,10 @@
 #include <set>
 #include <vector>
 
+#include "raftkit/detail/slowness_log.hpp"
 #include "raftkit/group_transport.hpp"
 #include "raftkit/node.hpp"
 #include "raftkit/request_transport.hpp"
-#include "raftkit/slowness_log.hpp"
 
 #include "base/full_disk.hpp"
 #include "base/unique_function.hpp"

@@ -5,7 +5,7 @@
 
 #include "base/thread_posix.hpp"
 
-namespace raftkit::assembly {
+namespace raftkit::serving {
 
 /// A request to stop runs the application's stop callbacks, so it is made without the mutex.
 void LeaderWork::on_status(const NodeStatus& status) {
@@ -87,4 +87,4 @@ void LeaderWork::join() {
   if (last.joinable()) last.join();
 }
 
-}  // namespace raftkit::assembly
+}  // namespace raftkit::serving

@@ -13,7 +13,7 @@
 
 #include "raftkit/node_types.hpp"
 
-namespace raftkit::assembly {
+namespace raftkit::serving {
 
 /// A group has a thread only while its work runs. Thread-safe.
 class LeaderWork {
@@ -51,4 +51,4 @@ class LeaderWork {
   bool is_stopping_ = false;
 };
 
-}  // namespace raftkit::assembly
+}  // namespace raftkit::serving

@@ -8,10 +8,10 @@ namespace raftkit {
 
 namespace {
 
-using assembly::Answering;
-using assembly::HeldNode;
-using assembly::RunningService;
 using detail::Answer;
+using serving::Answering;
+using serving::HeldNode;
+using serving::RunningService;
 
 /// Calls `start` with the node and a completion token.
 template <class T, class Start>
@@ -73,7 +73,7 @@ class HeldSource final : public SnapshotSource {
 void Replica::start_propose(Answer<ProposeResult> answer,
                             const CallLimits& limits,
                             Bytes command) const {
-  if (assembly::maybe_route(*service_, group_, answer, limits, command)) return;
+  if (serving::maybe_route(*service_, group_, answer, limits, command)) return;
   on_node(*service_, group_, std::move(answer), limits, [&](const auto& node, auto token) {
     if (const auto session = service_->session(group_, node))
       return session->async_propose(std::move(command), std::move(token));
@@ -84,7 +84,7 @@ void Replica::start_propose(Answer<ProposeResult> answer,
 void Replica::start_forward(Answer<ProposeResult> answer,
                             const CallLimits& limits,
                             SessionRequest request) const {
-  if (assembly::maybe_route(*service_, group_, answer, limits, request)) return;
+  if (serving::maybe_route(*service_, group_, answer, limits, request)) return;
   on_node(*service_, group_, std::move(answer), limits, [&](const auto& node, auto token) {
     Session::async_forward(
         *node, node->state_machine().clock_of_sessions(), std::move(request), std::move(token));

@@ -18,7 +18,7 @@
 #include "runtime/session_commands.hpp"
 #include "service/standard_input.hpp"
 
-namespace raftkit::assembly {
+namespace raftkit::serving {
 
 /// An io_context with the one thread that runs it.
 class RunningService::Thread {
@@ -259,4 +259,4 @@ boost::asio::io_context& RunningService::context_of_callbacks() {
   return callbacks_->context();
 }
 
-}  // namespace raftkit::assembly
+}  // namespace raftkit::serving

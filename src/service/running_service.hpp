@@ -19,7 +19,7 @@
 
 #include "service/leader_work.hpp"
 
-namespace raftkit::assembly {
+namespace raftkit::serving {
 
 /// It outlives its Service while a Replica exists, but holds no thread or file after stop().
 /// Thread-safe.
@@ -100,4 +100,4 @@ class RunningService : public std::enable_shared_from_this<RunningService> {
   std::size_t prune_at_ = 0;  // the number of sessions at which those of ended replicas are dropped
 };
 
-}  // namespace raftkit::assembly
+}  // namespace raftkit::serving

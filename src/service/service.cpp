@@ -7,9 +7,9 @@ namespace raftkit {
 
 namespace {
 
-using assembly::Answering;
-using assembly::RunningService;
 using detail::Answer;
+using serving::Answering;
+using serving::RunningService;
 
 Error not_a_host() {
   return {Errc::not_supported, "this call needs a Service that was started with HostLaunchOptions"};

@@ -14,7 +14,7 @@ Result<void> detail::Callee::check_may_block() const {
                    "of your own");
 }
 
-namespace assembly {
+namespace serving {
 
 HeldNode hold(RunningService& service, GroupId group) {
   auto use = service.use();
@@ -31,6 +31,6 @@ Error not_running(RunningService& service, GroupId group) {
   return {Errc::stopped, text};
 }
 
-}  // namespace assembly
+}  // namespace serving
 
 }  // namespace raftkit

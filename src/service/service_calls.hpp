@@ -7,7 +7,7 @@
 #include "control/explain.hpp"
 #include "service/running_service.hpp"
 
-namespace raftkit::assembly {
+namespace raftkit::serving {
 
 /// A replica that neither its host nor the Service destroys.
 struct HeldNode {
@@ -58,4 +58,4 @@ struct Answering {
   detail::Answer<T> answer;
 };
 
-}  // namespace raftkit::assembly
+}  // namespace raftkit::serving

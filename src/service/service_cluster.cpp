@@ -36,12 +36,12 @@ struct Routed {
   }
 
   GroupId group;
-  assembly::Answering<T> inner;
+  serving::Answering<T> inner;
 };
 
 template <class T>
-auto routed(assembly::RunningService& service,
-            assembly::RunningService::Use use,
+auto routed(serving::RunningService& service,
+            serving::RunningService::Use use,
             GroupId group,
             detail::Answer<T> answer,
             const CallLimits& limits) {
@@ -52,13 +52,13 @@ auto routed(assembly::RunningService& service,
 
 /// Calls `start` with the group's replica here, and with the completion of a query.
 template <class Start>
-void query_here(assembly::RunningService& service,
+void query_here(serving::RunningService& service,
                 GroupId group,
                 detail::Answer<Bytes> answer,
                 const CallLimits& limits,
                 const Start& start) {
-  const assembly::HeldNode held = assembly::hold(service, group);
-  assembly::Answering<Bytes> handler{&service, held, std::move(answer)};
+  const serving::HeldNode held = serving::hold(service, group);
+  serving::Answering<Bytes> handler{&service, held, std::move(answer)};
   if (held.node == nullptr) return handler(Result<Bytes>(not_running(service, group)));
   auto explained = [handler = std::move(handler)](Result<Bytes> result) mutable {
     result || !result.error().detail().empty() ? handler(std::move(result))
@@ -70,7 +70,7 @@ void query_here(assembly::RunningService& service,
             with_limits(limits, std::move(explained)), replica.executor(), detail::Effect::read));
 }
 
-Result<void> change_list(assembly::RunningService& service,
+Result<void> change_list(serving::RunningService& service,
                          const placement::ListChange& change,
                          const CallLimits& limits) {
   const auto use = service.use();
@@ -87,11 +87,11 @@ Result<void> change_list(assembly::RunningService& service,
 
 }  // namespace
 
-bool assembly::maybe_route(RunningService& service,
-                           GroupId group,
-                           detail::Answer<ProposeResult>& answer,
-                           const CallLimits& limits,
-                           const Bytes& command) {
+bool serving::maybe_route(RunningService& service,
+                          GroupId group,
+                          detail::Answer<ProposeResult>& answer,
+                          const CallLimits& limits,
+                          const Bytes& command) {
   const auto use = service.use();
   placement::Placement* cluster = use == nullptr ? nullptr : service.cluster();
   if (cluster == nullptr) return false;
@@ -104,11 +104,11 @@ bool assembly::maybe_route(RunningService& service,
   return true;
 }
 
-bool assembly::maybe_route(RunningService& service,
-                           GroupId group,
-                           detail::Answer<ProposeResult>& answer,
-                           const CallLimits& limits,
-                           const SessionRequest& request) {
+bool serving::maybe_route(RunningService& service,
+                          GroupId group,
+                          detail::Answer<ProposeResult>& answer,
+                          const CallLimits& limits,
+                          const SessionRequest& request) {
   const auto use = service.use();
   placement::Placement* cluster = use == nullptr ? nullptr : service.cluster();
   if (cluster == nullptr) return false;
@@ -169,7 +169,7 @@ void Replica::start_watch(detail::Answer<Bytes> answer,
 
 void Replica::start_locate(detail::Answer<std::vector<Member>> answer) const {
   const auto use = service_->use();
-  assembly::Answering<std::vector<Member>> handler{
+  serving::Answering<std::vector<Member>> handler{
       service_.get(), {use, nullptr}, std::move(answer)};
   placement::Placement* cluster = use == nullptr ? nullptr : service_->cluster();
   if (cluster == nullptr)

@@ -6,7 +6,7 @@
 
 #include "raftkit/config.hpp"
 
-namespace raftkit::assembly {
+namespace raftkit::serving {
 
 StandardInput::StandardInput()
     : is_supervised_(::getpid() == 1 || config::process_environment().contains("NOTIFY_SOCKET")) {}
@@ -27,4 +27,4 @@ StandardInput::int_type StandardInput::underflow() {
   return traits_type::eof();
 }
 
-}  // namespace raftkit::assembly
+}  // namespace raftkit::serving

@@ -5,7 +5,7 @@
 #include <atomic>
 #include <streambuf>
 
-namespace raftkit::assembly {
+namespace raftkit::serving {
 
 /// Owner: the thread that reads. Any thread may call end().
 class StandardInput final : public std::streambuf {
@@ -23,4 +23,4 @@ class StandardInput final : public std::streambuf {
   std::array<char, 4'096> buffer_ = {};
 };
 
-}  // namespace raftkit::assembly
+}  // namespace raftkit::serving

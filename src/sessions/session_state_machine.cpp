@@ -207,13 +207,11 @@ Result<void> check_kind(const StateMachine& machine) {
 
 }  // namespace
 
-SessionStateMachine::SessionStateMachine(std::unique_ptr<StateMachine> owned,
-                                         StateMachine& machine,
+SessionStateMachine::SessionStateMachine(StateMachineWrapper wrapped,
                                          std::shared_ptr<ClusterClock> clock)
-    : owned_(std::move(owned)),
-      machine_(&machine),
+    : StateMachineWrapper(std::move(wrapped)),
       clock_(std::move(clock)),
-      impl_(std::make_unique<Impl>(machine, clock_.get())) {}
+      impl_(std::make_unique<Impl>(machine(), clock_.get())) {}
 
 SessionStateMachine::~SessionStateMachine() = default;  // Impl is complete only here
 
@@ -221,15 +219,14 @@ Result<std::unique_ptr<SessionStateMachine>> SessionStateMachine::create(
     StateMachine& machine, std::shared_ptr<ClusterClock> clock) {
   if (auto fits = check_kind(machine); !fits) return std::move(fits).error();
   return std::unique_ptr<SessionStateMachine>(
-      new SessionStateMachine(nullptr, machine, std::move(clock)));
+      new SessionStateMachine(StateMachineWrapper(&machine), std::move(clock)));
 }
 
 Result<std::unique_ptr<SessionStateMachine>> SessionStateMachine::create(
     std::unique_ptr<StateMachine> machine, std::shared_ptr<ClusterClock> clock) {
   if (auto fits = check_kind(*machine); !fits) return std::move(fits).error();
-  StateMachine& own = *machine;
   return std::unique_ptr<SessionStateMachine>(
-      new SessionStateMachine(std::move(machine), own, std::move(clock)));
+      new SessionStateMachine(StateMachineWrapper(std::move(machine)), std::move(clock)));
 }
 
 void SessionStateMachine::apply(std::span<const Command> commands,
@@ -239,14 +236,14 @@ void SessionStateMachine::apply(std::span<const Command> commands,
 }
 
 Result<std::unique_ptr<SnapshotSource>> SessionStateMachine::capture(const SnapshotMeta& meta) {
-  auto content = machine_->capture(meta);
+  auto content = machine().capture(meta);
   if (!content || *content == nullptr) return content;
   return std::unique_ptr<SnapshotSource>(
       std::make_unique<SessionSource>(meta, impl_->table(), *std::move(content)));
 }
 
 Result<std::unique_ptr<SnapshotSink>> SessionStateMachine::restore(const SnapshotMeta& meta) {
-  auto content = machine_->restore(meta);
+  auto content = machine().restore(meta);
   if (!content || *content == nullptr) return content;
   return std::unique_ptr<SnapshotSink>(std::make_unique<SessionSink>(
       meta, *std::move(content), [this](sessions::SessionTable table) {

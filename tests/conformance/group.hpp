@@ -8,10 +8,9 @@
 #include <variant>
 #include <vector>
 
-#include "raftkit/testing/invariants.hpp"
-
 #include "conformance/render.hpp"
 #include "conformance/script.hpp"
+#include "testing/checks/invariants.hpp"
 
 namespace raftkit::conformance {
 

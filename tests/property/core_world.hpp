@@ -8,10 +8,9 @@
 #include <set>
 #include <vector>
 
-#include "raftkit/testing/invariants.hpp"
-
 #include "base/random.hpp"
 #include "testing/checks/cluster_oracle.hpp"
+#include "testing/checks/invariants.hpp"
 
 namespace raftkit::test {
 

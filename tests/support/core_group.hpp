@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "raftkit/testing/invariants.hpp"
+#include "testing/checks/invariants.hpp"
 
 namespace raftkit::test {
 

@@ -19,6 +19,8 @@ foreach(rule IN ITEMS citations commits links log_events mutants mutexes platfor
   raftkit_test(tidy/${rule}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_${rule}.py ${PROJECT_SOURCE_DIR})
 endforeach()
+raftkit_test(tidy/tiers COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_tiers.py ${PROJECT_SOURCE_DIR} ${CMAKE_CXX_COMPILER}
+                                -I$<TARGET_PROPERTY:Boost::headers,INTERFACE_INCLUDE_DIRECTORIES>)
 raftkit_test(tidy/changed_first
   COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/toolchains/changed_first_test.py)
 add_subdirectory(readme_example)

@@ -38,7 +38,7 @@ class Wrapper(NamedTuple):
 
 WRAPPERS = (
     # Types are not visible here, so every method report() counts as that of a SlownessLog, except for that of kvstore's Damage.
-    Wrapper("include/raftkit/slowness_log.hpp", "log(LogLevel::warn,event,",
+    Wrapper("include/raftkit/detail/slowness_log.hpp", "log(LogLevel::warn,event,",
             r"(?:\.|->)report\((?<!damage->report\()(?<!damage_->report\()"),
     Wrapper("src/runtime/group_log.hpp", "return group_?LogLevel::debug:LogLevel::warn;", r"level_of_lost_site\(\)(?!const),?"),
     Wrapper("src/storage/wal/log.cpp", "log(LogLevel::error,event,", r"\bsay\(", "src/storage/wal/log.cpp"),

@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "raftkit/slowness_log.hpp"
+#include "raftkit/detail/slowness_log.hpp"
 
 namespace kvstore {
 

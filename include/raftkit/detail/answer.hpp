@@ -11,7 +11,8 @@
 #include "raftkit/result.hpp"
 #include "raftkit/types.hpp"
 
-namespace raftkit::assembly {
+// With `using namespace raftkit`, the name `service` would clash with a program's own variable.
+namespace raftkit::serving {
 class RunningService;
 }
 
@@ -22,7 +23,7 @@ struct Callee {
   /// Fails on a thread whose work the call might wait for.
   [[nodiscard]] Result<void> check_may_block() const;
 
-  assembly::RunningService* service = nullptr;
+  serving::RunningService* service = nullptr;
   std::optional<GroupId> group = {};  ///< Without a value, the call is the host's.
 };
 

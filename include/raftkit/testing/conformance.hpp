@@ -1,4 +1,6 @@
 // What the conformance suites have in common.
+//
+// Tier: expert.
 #pragma once
 
 #include <string>

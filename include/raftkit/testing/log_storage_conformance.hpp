@@ -1,5 +1,7 @@
 // Does a log keep what raftkit/log_storage.hpp promises? For whoever brings one: say how it is
 // opened, run the cases from any test framework. Link raftkit::testing.
+//
+// Tier: expert.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,6 @@
 // One simulated run, written down so that it stays: and how to make a long one short.
+//
+// Tier: extend.
 #pragma once
 
 #include <chrono>

@@ -1,4 +1,6 @@
 // A whole cluster in one thread, in virtual time, under faults: every run follows from its seed.
+//
+// Tier: start.
 #pragma once
 
 #include <chrono>
@@ -404,6 +406,11 @@ struct SimulationReport {
 ///
 /// Deterministic, as long as the state machine is. What that throws becomes
 /// the failure. Blocks; no threads: `async_sync` must complete on the thread that calls it.
+///
+///     testing::SimulationOptions options;
+///     options.state_machine = [](NodeId) { return std::make_unique<Counter>(); };
+///     options.command = [](std::uint64_t) { return Bytes::copy_of("add 2"); };
+///     if (const auto run = testing::simulate(options); run.failure) std::cerr << *run.failure;
 [[nodiscard]] SimulationReport simulate(const SimulationOptions& options);
 
 }  // namespace raftkit::testing

@@ -1,5 +1,7 @@
 // Does a transport keep what raftkit/transport.hpp promises? For whoever brings a transport: say
 // how its nodes are made, run the cases from any test framework.
+//
+// Tier: expert.
 #pragma once
 
 #include <chrono>

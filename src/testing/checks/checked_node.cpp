@@ -1,4 +1,4 @@
-#include "raftkit/testing/invariants.hpp"
+#include "testing/checks/invariants.hpp"
 
 namespace raftkit::testing {
 

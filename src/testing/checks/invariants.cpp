@@ -1,5 +1,5 @@
 // Inputs, and the state after each of them. What a Ready may hold is in invariants_ready.cpp.
-#include "raftkit/testing/invariants.hpp"
+#include "testing/checks/invariants.hpp"
 
 #include <algorithm>
 

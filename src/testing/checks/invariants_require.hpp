@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "raftkit/testing/invariants.hpp"
+#include "testing/checks/invariants.hpp"
 
 namespace raftkit::testing {
 

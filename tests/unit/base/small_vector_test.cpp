@@ -1,4 +1,4 @@
-#include "raftkit/small_vector.hpp"
+#include "raftkit/detail/small_vector.hpp"
 
 #include <memory>
 #include <string>

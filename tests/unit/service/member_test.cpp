@@ -24,6 +24,28 @@ TEST_CASE("Every member of a service proposes and reads, also after the loss of 
   CHECK(must(services[leader].read_in_parallel<CounterMachine>(count_of)) == 4);
 }
 
+TEST_CASE("A wrapper that overrides one call keeps the sessions, snapshots and reads") {
+  struct Counting final : StateMachineWrapper {
+    using StateMachineWrapper::StateMachineWrapper;
+    void apply(std::span<const Command> commands, EntryId last, std::span<Bytes> results) override {
+      seen += commands.size();
+      StateMachineWrapper::apply(commands, last, results);
+    }
+    std::size_t seen = 0;
+  };
+  Services services(1);
+  services.machine = [](const StateMachineHome&) {
+    return std::make_unique<Counting>(with_sessions(std::make_unique<CounterMachine>()));
+  };
+  Service& service = services.start(0);
+
+  CHECK(ask(service, "a") == "1");
+  CHECK(must(service.read<Counting>([](const Counting& own) { return own.seen; })) >= 2);
+  must(service.snapshot());
+  services.stop(0);
+  CHECK(must(services.start(0).read<CounterMachine>(count_of)) == 1);
+}
+
 TEST_CASE("A service reports wrong calls and a failed start as errors") {
   Services services(1);
   {

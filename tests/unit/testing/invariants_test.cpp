@@ -65,7 +65,7 @@
 //
 // A replica among liars cannot keep all of this alone: Peers::any leaves out what depends on
 // others.
-#include "raftkit/testing/invariants.hpp"
+#include "testing/checks/invariants.hpp"
 
 #include <functional>
 
