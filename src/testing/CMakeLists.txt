@@ -22,7 +22,7 @@ raftkit_layer(testing
           simulation/sim_settings.cpp simulation/sim_states.cpp simulation/sim_system.cpp simulation/sim_traffic.cpp
           simulation/sim_transfer.cpp simulation/sim_transport.cpp simulation/sim_world.cpp simulation/simulation.cpp
           simulation/sim_damage.cpp simulation/sim_move.cpp simulation/sim_move_mistakes.cpp simulation/sim_owner.cpp
-          simulation/sim_diagnosis.cpp simulation/sim_disks.cpp simulation/sim_placement.cpp simulation/sim_returns.cpp
+          simulation/sim_diagnosis.cpp simulation/sim_disks.cpp simulation/sim_placement.cpp simulation/sim_placement_judge.cpp simulation/sim_returns.cpp
           simulation/sim_lasting_faults.cpp simulation/witness_checks.cpp
           simulation/sim_cluster_time.cpp simulation/sim_watchers.cpp
   PUBLIC raftkit::runtime raftkit::transport Threads::Threads

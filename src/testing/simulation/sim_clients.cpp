@@ -236,7 +236,7 @@ SimClients::Pending SimClients::take(std::uint64_t id) {
   Pending pending = std::move(pending_.at(id));
   pending_.erase(id);
   if (world_.placement != nullptr)
-    world_.placement->check_delay(group_, pending.node, SimTime(pending.operation.call));
+    world_.placement->judge().check_delay(group_, pending.node, SimTime(pending.operation.call));
   plan_next(pending.client);
   return pending;
 }

@@ -115,7 +115,7 @@ void SimCluster::apply(const SimFaultStep& step) {
     const SimTime limit = 20 * timeout + seconds(10);
     return faults_.hold([&] {
       report_.progress_checks += require_progress(world_, limit, "progress").size();
-      if (placement_) placement_->require_service();
+      if (placement_) placement_->judge().require_service();
     });
   }
 

@@ -54,7 +54,7 @@ bool SimFaults::apply(const SimFaultStep& step) {
 
   const bool is_of_hosts =
       kind.part == FaultKind::Part::disk || kind.part == FaultKind::Part::cluster;
-  if (world_.placement != nullptr && !is_of_hosts) world_.placement->excuse_delays();
+  if (world_.placement != nullptr && !is_of_hosts) world_.placement->judge().excuse_delays();
   world_.trace.note(kind.name, target.host.id(), step.a, step.b, group.id);
   for (auto& [id, each] : world_.groups)
     each.history.fault(std::string(kind.name), victims_, kind.lasts ? step.lasts : SimTime(0));

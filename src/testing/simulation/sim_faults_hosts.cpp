@@ -142,7 +142,7 @@ bool SimFaults::lose_hosts(const Target& target) {
   // A move that is under way could give a group a second voter in the zone.
   const bool is_for_good = target.b % 2 == 0 && std::ranges::all_of(lost, can_lose) &&
                            std::ranges::all_of(world_.groups, keeps_quorum) &&
-                           (lost.size() == 1 || world_.placement->is_at_rest());
+                           (lost.size() == 1 || world_.placement->judge().is_at_rest());
   for (SimHost* each : lost) {
     go_down(*each,
             target.b / 2 % 2 == 0 ? Farewell::close : Farewell::silent,

@@ -55,7 +55,7 @@ Member SimHost::describe(NodeId member) const {
 void SimHost::start() {
   if (kind_ != Kind::duplicate) world_.network.set_power(id_, true);
   run_ = std::make_unique<Run>(*this);
-  if (world_.placement != nullptr) world_.placement->excuse_delays();
+  if (world_.placement != nullptr) world_.placement->judge().excuse_delays();
   if (!world_.is_level_held) is_upgraded = true;
   if (world_.options.unequal) choose_options();
   const bool was_damaged = log_.is_damaged();
@@ -235,7 +235,7 @@ void SimHost::crash(SimNetwork::Farewell farewell) {
     replica->release();
   run_.reset();
   if (world_.placement != nullptr) {
-    world_.placement->excuse_delays();
+    world_.placement->judge().excuse_delays();
     for (const auto& [id, group] : world_.groups)
       group.clients->node_crashed(id_);
   }

@@ -353,7 +353,7 @@ void SimRecovery::lose_host() {
   for (auto& [id, group] : world_.groups) {
     if (has_quorum(group)) commit_everywhere(group);
   }
-  if (world_.placement != nullptr) world_.placement->require_service();
+  if (world_.placement != nullptr) world_.placement->judge().require_service();
   faults_.heal();
   if (world_.placement != nullptr) world_.placement->settle();
   await_quiescence(world_, operator_);

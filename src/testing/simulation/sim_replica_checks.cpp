@@ -61,7 +61,7 @@ void SimReplica::note_newcomers(const PersistBatch& batch) {
       if (member.host == NodeId{0} || group_->replicas.contains(member.id)) continue;
       world_.hosts.at(member.host)->add_replica(*group_, member.id);
       if (world_.placement != nullptr && world_.returns == nullptr)
-        world_.placement->check_move(*group_, *world_.hosts.at(member.host));
+        world_.placement->judge().check_move(*group_, *world_.hosts.at(member.host));
     }
   }
 }
