@@ -10,21 +10,23 @@ inline constexpr char kHistoryPage[] = R\"page(@page_content@)page\";
 raftkit_layer(testing
   SOURCES history/history.cpp history/history_check.cpp history/history_page.cpp history/linearizability.cpp
           history/list_machine.cpp
-          simulation/fault_plan.cpp simulation/scenario.cpp simulation/shrink.cpp simulation/sim_backup.cpp simulation/sim_cuts.cpp
-          simulation/sim_checks.cpp simulation/sim_clients.cpp simulation/sim_cluster.cpp simulation/sim_faults.cpp
-          simulation/sim_faults_groups.cpp simulation/sim_faults_hosts.cpp simulation/sim_faults_network.cpp
-          simulation/sim_files.cpp simulation/sim_history.cpp simulation/sim_host.cpp simulation/sim_limits.cpp
-          simulation/sim_log.cpp simulation/sim_log_faults.cpp simulation/sim_log_loss.cpp simulation/sim_marks.cpp simulation/sim_member_files.cpp
-          simulation/sim_network.cpp simulation/sim_operator.cpp simulation/sim_operator_changes.cpp
-          simulation/sim_progress.cpp simulation/sim_recovery.cpp simulation/sim_replica.cpp
-          simulation/sim_images.cpp
-          simulation/sim_replica_checks.cpp simulation/sim_quiescence.cpp simulation/sim_session_clients.cpp
-          simulation/sim_settings.cpp simulation/sim_states.cpp simulation/sim_system.cpp simulation/sim_traffic.cpp
+          simulation/fault_plan.cpp simulation/scenario.cpp simulation/shrink.cpp simulation/sim_checks.cpp simulation/sim_clients.cpp
+          simulation/sim_cluster.cpp simulation/sim_faults.cpp simulation/sim_files.cpp simulation/sim_history.cpp simulation/sim_log.cpp
+          simulation/sim_marks.cpp simulation/sim_network.cpp simulation/sim_session_clients.cpp simulation/sim_settings.cpp
           simulation/sim_transfer.cpp simulation/sim_transport.cpp simulation/sim_world.cpp simulation/simulation.cpp
-          simulation/sim_damage.cpp simulation/sim_move.cpp simulation/sim_move_mistakes.cpp simulation/sim_owner.cpp
-          simulation/sim_diagnosis.cpp simulation/sim_disks.cpp simulation/sim_placement.cpp simulation/sim_placement_judge.cpp simulation/sim_returns.cpp
-          simulation/sim_lasting_faults.cpp simulation/witness_checks.cpp
-          simulation/sim_cluster_time.cpp simulation/sim_watchers.cpp
+          simulation/checks/sim_cluster_time.cpp simulation/checks/sim_limits.cpp simulation/checks/sim_progress.cpp
+          simulation/checks/sim_quiescence.cpp simulation/checks/sim_replica_checks.cpp simulation/checks/sim_states.cpp
+          simulation/checks/sim_traffic.cpp simulation/checks/sim_watchers.cpp simulation/checks/witness_checks.cpp
+          simulation/endings/sim_images.cpp simulation/endings/sim_lasting_faults.cpp simulation/endings/sim_move_mistakes.cpp
+          simulation/endings/sim_recovery.cpp simulation/endings/sim_returns.cpp
+          simulation/faults/sim_damage.cpp simulation/faults/sim_faults_groups.cpp simulation/faults/sim_faults_hosts.cpp
+          simulation/faults/sim_faults_network.cpp simulation/faults/sim_log_faults.cpp simulation/faults/sim_log_loss.cpp
+          simulation/hosts/sim_host.cpp simulation/hosts/sim_member_files.cpp simulation/hosts/sim_owner.cpp
+          simulation/hosts/sim_replica.cpp simulation/hosts/sim_system.cpp
+          simulation/operator/sim_backup.cpp simulation/operator/sim_move.cpp simulation/operator/sim_operator.cpp
+          simulation/operator/sim_operator_changes.cpp
+          simulation/placement/sim_cuts.cpp simulation/placement/sim_diagnosis.cpp simulation/placement/sim_disks.cpp
+          simulation/placement/sim_placement.cpp simulation/placement/sim_placement_judge.cpp
   PUBLIC raftkit::runtime raftkit::transport Threads::Threads
   PRIVATE raftkit::storage raftkit::wire $<BUILD_INTERFACE:RaftkitDependency::nlohmann_json>)
 target_include_directories(raftkit_testing PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)

@@ -102,7 +102,7 @@
 #include "base/random.hpp"
 #include "testing/check.hpp"
 #include "testing/history/history_page.hpp"
-#include "testing/simulation/fault_kinds.hpp"
+#include "testing/simulation/faults/fault_kinds.hpp"
 
 using namespace raftkit;  // NOLINT(google-build-using-namespace): domain words of the program
 

@@ -14,8 +14,8 @@
 #include "placement/placement.hpp"
 #include "support/log_lines.hpp"
 #include "support/results.hpp"
+#include "testing/simulation/hosts/sim_system.hpp"
 #include "testing/simulation/sim_files.hpp"
-#include "testing/simulation/sim_system.hpp"
 #include "testing/simulation/sim_transport.hpp"
 
 namespace raftkit::test {

@@ -4,7 +4,7 @@
 
 #include "raftkit/testing/simulation.hpp"
 
-#include "testing/simulation/fault_kinds.hpp"
+#include "testing/simulation/faults/fault_kinds.hpp"
 #include "testing/simulation/sim_clock.hpp"
 
 namespace raftkit::testing {

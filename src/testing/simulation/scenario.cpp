@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "testing/simulation/fault_kinds.hpp"
+#include "testing/simulation/faults/fault_kinds.hpp"
 
 namespace raftkit::testing {
 

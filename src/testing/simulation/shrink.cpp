@@ -5,7 +5,7 @@
 #include "raftkit/testing/scenario.hpp"
 
 #include "testing/ddmin.hpp"
-#include "testing/simulation/fault_kinds.hpp"
+#include "testing/simulation/faults/fault_kinds.hpp"
 
 namespace raftkit::testing {
 

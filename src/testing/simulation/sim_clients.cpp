@@ -5,7 +5,7 @@
 
 #include "base/records.hpp"
 #include "testing/check.hpp"
-#include "testing/simulation/sim_placement.hpp"
+#include "testing/simulation/placement/sim_placement.hpp"
 
 namespace raftkit::testing {
 

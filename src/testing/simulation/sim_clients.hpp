@@ -12,10 +12,10 @@
 #include "raftkit/testing/simulation.hpp"
 
 #include "testing/history/list_model.hpp"
-#include "testing/simulation/sim_backup.hpp"
+#include "testing/simulation/checks/sim_watchers.hpp"
+#include "testing/simulation/hosts/sim_host.hpp"
+#include "testing/simulation/operator/sim_backup.hpp"
 #include "testing/simulation/sim_history.hpp"
-#include "testing/simulation/sim_host.hpp"
-#include "testing/simulation/sim_watchers.hpp"
 
 namespace raftkit::testing {
 

@@ -5,10 +5,10 @@
 #include <memory>
 #include <string>
 
-#include "testing/simulation/sim_damage.hpp"
-#include "testing/simulation/sim_move_mistakes.hpp"
-#include "testing/simulation/sim_progress.hpp"
-#include "testing/simulation/sim_recovery.hpp"
+#include "testing/simulation/checks/sim_progress.hpp"
+#include "testing/simulation/endings/sim_move_mistakes.hpp"
+#include "testing/simulation/endings/sim_recovery.hpp"
+#include "testing/simulation/faults/sim_damage.hpp"
 
 namespace raftkit::testing {
 

@@ -5,13 +5,13 @@
 #include <deque>
 #include <optional>
 
+#include "testing/simulation/endings/sim_images.hpp"
+#include "testing/simulation/endings/sim_lasting_faults.hpp"
+#include "testing/simulation/endings/sim_returns.hpp"
+#include "testing/simulation/placement/sim_cuts.hpp"
+#include "testing/simulation/placement/sim_placement.hpp"
 #include "testing/simulation/sim_clients.hpp"
-#include "testing/simulation/sim_cuts.hpp"
 #include "testing/simulation/sim_faults.hpp"
-#include "testing/simulation/sim_images.hpp"
-#include "testing/simulation/sim_lasting_faults.hpp"
-#include "testing/simulation/sim_placement.hpp"
-#include "testing/simulation/sim_returns.hpp"
 
 namespace raftkit::testing {
 

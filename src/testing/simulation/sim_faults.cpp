@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
-#include "testing/simulation/fault_kinds.hpp"
-#include "testing/simulation/sim_placement.hpp"
-#include "testing/simulation/sim_progress.hpp"
+#include "testing/simulation/checks/sim_progress.hpp"
+#include "testing/simulation/faults/fault_kinds.hpp"
+#include "testing/simulation/placement/sim_placement.hpp"
 
 namespace raftkit::testing {
 

@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-#include "testing/simulation/sim_operator.hpp"
+#include "testing/simulation/operator/sim_operator.hpp"
 
 namespace raftkit::testing {
 

@@ -1,7 +1,7 @@
 // Snapshots on their way from one simulated node to another.
 #include <utility>
 
-#include "testing/simulation/sim_traffic.hpp"
+#include "testing/simulation/checks/sim_traffic.hpp"
 #include "testing/simulation/sim_transport.hpp"
 #include "wire/snapshot_records.hpp"
 

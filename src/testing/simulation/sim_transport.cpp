@@ -6,8 +6,8 @@
 
 #include "base/founders.hpp"
 #include "testing/check.hpp"
+#include "testing/simulation/checks/sim_traffic.hpp"
 #include "testing/simulation/sim_files.hpp"
-#include "testing/simulation/sim_traffic.hpp"
 
 namespace raftkit::testing {
 

@@ -12,9 +12,9 @@
 #include "raftkit/snapshot.hpp"
 #include "raftkit/transport.hpp"
 
+#include "testing/simulation/hosts/sim_tap.hpp"
 #include "testing/simulation/sim_marks.hpp"
 #include "testing/simulation/sim_network.hpp"
-#include "testing/simulation/sim_tap.hpp"
 #include "transport/http/handshake.hpp"
 #include "transport/peer/message_source.hpp"
 #include "transport/peer/peer_link.hpp"

@@ -6,8 +6,8 @@
 #include "base/level.hpp"
 #include "base/records.hpp"
 #include "driver/recovery.hpp"
-#include "testing/simulation/sim_backup.hpp"
-#include "testing/simulation/sim_host.hpp"
+#include "testing/simulation/hosts/sim_host.hpp"
+#include "testing/simulation/operator/sim_backup.hpp"
 
 namespace raftkit::testing {
 

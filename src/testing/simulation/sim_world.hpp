@@ -11,13 +11,13 @@
 #include <vector>
 
 #include "hub/notices.hpp"
+#include "testing/simulation/checks/sim_cluster_time.hpp"
+#include "testing/simulation/checks/sim_states.hpp"
 #include "testing/simulation/sim_checks.hpp"
-#include "testing/simulation/sim_cluster_time.hpp"
 #include "testing/simulation/sim_history.hpp"
 #include "testing/simulation/sim_marks.hpp"
 #include "testing/simulation/sim_network.hpp"
 #include "testing/simulation/sim_settings.hpp"
-#include "testing/simulation/sim_states.hpp"
 #include "testing/simulation/sim_trace.hpp"
 #include "testing/simulation/sim_transport.hpp"
 

@@ -1,0 +1,133 @@
+#include "testing/simulation/placement/sim_placement.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "testing/simulation/endings/sim_returns.hpp"
+
+namespace raftkit::testing {
+
+placement::Setup SimPlacement::setup_of(SimHost& host) const {
+  const SimSettings& settings = world_.settings;
+  placement::Setup setup{settings.placement, {}};
+  (settings.are_zones_machines ? setup.options.machine : setup.options.zone) =
+      "zone " + std::to_string(host.zone);
+  setup.service = setup.proven = {.program = host.program};
+  // A lone founder's options name no other host, and no host calls it once it is retired.
+  if (settings.founders == 1 && host.id() == NodeId{1} && host.last_list != nullptr)
+    setup.addresses = *host.last_list;
+  setup.set_aside = [&world = world_, &host](runtime::Group& group, auto done) {
+    require(world.returns != nullptr, "placement: a replica is set aside without a recovery");
+    world.returns->on_set_aside(host, {group.id(), group.replica().member()});
+    done(std::string());
+  };
+  setup.measure = [this, &host](const std::vector<GroupId>& groups) {
+    return disks_.measure(host, groups);
+  };
+  for (const auto& [id, other] : world_.hosts) {
+    if (host.id().value > settings.founders) {
+      setup.contacts.push_back({id, {world_.network.url_of(id)}});
+    } else if (id.value <= settings.founders) {
+      setup.founding_hosts.push_back(other->describe(id));
+    }
+  }
+  return setup;
+}
+
+SimHost* SimPlacement::any_host() {
+  std::vector<SimHost*> hosts;
+  for (const auto& [id, host] : world_.hosts) {
+    if (host->is_responsive()) hosts.push_back(host.get());
+  }
+  return hosts.empty() ? nullptr : any_of(world_.random, hosts);
+}
+
+bool SimPlacement::add_host(std::optional<std::uint32_t> zone) {
+  std::vector<std::size_t> counts(world_.settings.zones);
+  for (const SimHost* each : orders_.active(world_))
+    ++counts.at(each->zone);
+  const auto emptiest =
+      static_cast<std::uint32_t>(std::ranges::min_element(counts) - counts.begin());
+  world_.add_host(Site::first).zone = zone.value_or(emptiest) % world_.settings.zones;
+  judge_.note_cause();
+  return true;
+}
+
+bool SimPlacement::retire(const SimHost& host) {
+  judge_.note_cause();
+  return orders_.retired.insert(host.id()).second;
+}
+
+bool SimPlacement::add_group() {
+  if (groups_ == world_.options.groups) return false;
+  judge_.note_cause();
+  ++groups_;
+  return true;
+}
+
+/// A second pause could be ended by a late copy of the order that ended the first.
+bool SimPlacement::pause() {
+  return !orders_.paused_at && !std::exchange(orders_.is_paused, true);
+}
+
+placement::ListChange SimPlacement::missing_in(const ClusterStatus& status) const {
+  placement::ListChange change;
+  for (const ClusterStatus::Host& host : status.hosts) {
+    if (orders_.retired.contains(host.member.id) && !host.is_retired)
+      change.retired[host.member.id] = true;
+  }
+  for (GroupId id{world_.settings.placement.groups}; id.value < groups_; ++id.value) {
+    if (std::ranges::count(status.groups, id) == 0) change.added.try_emplace(id);
+  }
+  if (status.is_paused != orders_.is_paused) change.paused = orders_.is_paused;
+  return change;
+}
+
+void SimPlacement::follow_advice(const std::string& reason) {
+  for (const auto& [id, each] : world_.hosts) {
+    if (each->faults.is_lost && reason.find("retire those") != std::string::npos) retire(*each);
+  }
+  if (reason.find("no host has room") == std::string::npos) return;
+  world_.marks.hit("placement: no host has room");
+  if (!world_.is_healed || !world_.settings.disk_bytes || world_.now() < next_purchase_) return;
+  next_purchase_ = world_.now() + seconds(12);
+  const bool names_zone = reason.find("in the zone") != std::string::npos;
+  add_host(names_zone ? std::optional(static_cast<std::uint32_t>(reason.back() - '0'))
+                      : std::nullopt);
+  world_.hosts.rbegin()->second->disk_share = SimDisks::kLargeShare;
+}
+
+void SimPlacement::enlarge_disks() {
+  for (const auto& [id, host] : world_.hosts) {
+    if (world_.is_healed && judge_.has_lasting_trouble(id) &&
+        world_.marks.excuses(host->has_outgrown_disk(), "excuse: the operator enlarges a disk"))
+      host->disk_share = SimDisks::kLargeShare;
+  }
+}
+
+void SimPlacement::look_after() {
+  disks_.update();
+  judge_.watch();
+  enlarge_disks();
+  if (orders_.lack_hosts(world_) && chance(world_.random, 5)) add_host({});
+  const SimHost* host = world_.now() < next_order_ ? nullptr : any_host();
+  if (host == nullptr) return;
+  next_order_ = world_.now() + seconds(1);
+  placement::Placement& layer = host->placement();
+  const ClusterStatus status = layer.status();
+  if (status.is_paused && !orders_.paused_at) orders_.paused_at = world_.now();
+  for (const std::string& reason : status.waiting)
+    follow_advice(reason);
+  const placement::ListChange change = missing_in(status);
+  if (change.retired.empty() && change.added.empty() && !change.paused) return;
+  judge_.note_order();
+  layer.change(change, {[](const Result<void>&) {}, layer.executor()});
+}
+
+void SimPlacement::settle() {
+  while (add_group()) {
+  }
+  judge_.settle();
+}
+
+}  // namespace raftkit::testing
