@@ -1,4 +1,4 @@
-# The sharded word count in any namespace. docs/deployment.md creates its Secret, and says what to change for your own program.
+# The sharded word count in any namespace. docs/operating/deployment.md has the commands that install it.
 
 # This Service gives each host a DNS name, and its own name stands for all hosts. They must find each other before they can be ready.
 apiVersion: v1

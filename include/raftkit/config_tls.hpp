@@ -39,7 +39,7 @@ void add_port_tls(OptionTable& table, PortUse use, PortTls& port);
 /// certificate file is set, and adds a warning to `run` for each setting that is ignored.
 /// Errors: invalid_option for an https URL without a certificate, for a certificate without its key
 /// or the reverse, for allowed CNs together with allowed host names, and for a check of callers
-/// that would not be in force (see docs/tls.md).
+/// that would not be in force (see docs/reference/tls.md).
 [[nodiscard]] Result<void> complete_port_tls(PortUse use,
                                              PortTls& port,
                                              std::string_view listen_option,

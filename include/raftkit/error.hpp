@@ -19,7 +19,7 @@ using boost::system::error_code;
 /// Values are stable: never reuse one.
 ///
 /// Whether a failed call may have done its work depends on the call as well as on the code.
-/// docs/retries.md has the table.
+/// docs/reference/errors.md has the table.
 enum class Errc {
   // What became of a request.
   /// The call needs the leader, and this node is not the leader.

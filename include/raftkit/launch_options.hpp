@@ -42,8 +42,8 @@ using StateMachineFactory =
 using LogFactory = std::function<Result<std::unique_ptr<LogStorage>>(storage::Disk& disk,
                                                                      const std::string& directory)>;
 
-/// What an operator may do with raftkit-ctl, which docs/control.md describes, and what systemd
-/// learns.
+/// What an operator may do with raftkit-ctl, which docs/reference/raftkit-ctl.md describes, and
+/// what systemd learns.
 struct ControlOptions {
   /// Whether the member opens the tool's local socket, and takes its commands from other members.
   bool is_enabled = true;

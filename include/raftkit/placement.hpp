@@ -1,5 +1,5 @@
-// The options and the status of a cluster of hosts that looks after itself. docs/placement.md is
-// the guide.
+// The options and the status of a cluster of hosts that looks after itself.
+// docs/building/sharding.md is the guide.
 //
 // Tier: start.
 #pragma once

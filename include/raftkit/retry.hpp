@@ -26,7 +26,7 @@ enum class Idempotent : std::uint8_t {
 ///
 /// Node::async_request() may have been carried out whatever its error is, so retry only requests
 /// that are idempotent. Session::async_propose() takes a new sequence number for each call, so it
-/// is not idempotent. docs/retries.md lists all calls and errors. Threads: any.
+/// is not idempotent. docs/reference/errors.md lists all calls and errors. Threads: any.
 [[nodiscard]] inline bool may_retry(error_code code, Idempotent idempotent = Idempotent::no) {
   if (code.category() != error_category()) return false;
   switch (static_cast<Errc>(code.value())) {

@@ -58,7 +58,8 @@ class RocksDbPool {
 /// The options of a RocksDbStateMachine.
 struct RocksDbOptions {
   /// The options of the database and of its default column family. Nothing but commands may change
-  /// what a command reads. docs/rocksdb.md lists the options that raftkit sets or refuses.
+  /// what a command reads. docs/reference/rocksdb.md lists the options that raftkit sets or
+  /// refuses.
   rocksdb::Options database = {};
   /// Further column families, which are created if they are missing. The name `raftkit` is taken.
   std::vector<rocksdb::ColumnFamilyDescriptor> families = {};
@@ -70,7 +71,7 @@ struct RocksDbOptions {
   CommandVersions versions = {};
   /// The pool of the database, whose cache replaces that of the options. Without a value, the
   /// options decide how much memory a database takes, and the pool of the process only bounds the
-  /// sum of RocksDB's default caches and of the memtables. docs/rocksdb.md has the rules.
+  /// sum of RocksDB's default caches and of the memtables. docs/reference/rocksdb.md has the rules.
   std::optional<RocksDbPool> pool = {};
 };
 

@@ -1,5 +1,6 @@
 // Tells systemd what a member does, through the protocol of sd_notify(3). A program that sets
-// ControlOptions::notifies_systemd needs nothing from here. docs/deployment.md has a sample unit.
+// ControlOptions::notifies_systemd needs nothing from here. docs/operating/deployment.md has a
+// sample unit.
 //
 // Tier: extend.
 #pragma once

@@ -159,7 +159,7 @@ if(RAFTKIT_DOXYGEN AND PROJECT_IS_TOP_LEVEL)
   add_custom_command(OUTPUT ${reference}/api/index.html VERBATIM
     COMMAND ${CMAKE_COMMAND} -DDOXYGEN=${RAFTKIT_DOXYGEN} -DVERSION=${PROJECT_VERSION} -DOUTPUT=${reference}
             -P ${CMAKE_CURRENT_LIST_DIR}/RaftkitReference.cmake
-    DEPENDS ${public_headers} ${PROJECT_SOURCE_DIR}/docs/embedding.md ${CMAKE_CURRENT_LIST_DIR}/RaftkitReference.cmake
+    DEPENDS ${public_headers} ${CMAKE_CURRENT_LIST_DIR}/RaftkitReference.cmake
             ${CMAKE_CURRENT_LIST_DIR}/reference_introduction.md)
   add_custom_target(api_reference ALL DEPENDS ${reference}/api/index.html)
   install(DIRECTORY ${reference}/api DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT raftkit_library OPTIONAL)

@@ -61,7 +61,7 @@ require_programs() {
     for program in ${wanted//|/ }; do has "$program" && continue 2; done
     missing+="${missing:+, }${wanted//|/ or }"
   done
-  [ -z "$missing" ] || fail "these programs are not on the PATH: $missing${install_hint:-; docs/packaging.md lists what to install}"
+  [ -z "$missing" ] || fail "these programs are not on the PATH: $missing${install_hint:-; docs/expert/packaging.md lists what to install}"
 }
 
 # ensure_packages PACKAGE...: installs what is missing, saying what.

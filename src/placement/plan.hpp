@@ -1,4 +1,4 @@
-// All decisions of the placement, as a pure function. docs/placement.md has the rules.
+// The coordinator's decisions, as a pure function. docs/reference/placement.md has the rules.
 #pragma once
 
 #include "placement/survey.hpp"

@@ -1,4 +1,4 @@
-# Benchmarks measure; nothing here passes or fails. They are run by hand: see docs/performance.md. `benchmarks` builds
+# Benchmarks measure; nothing here passes or fails. They are run by hand: see docs/reference/performance.md. `benchmarks` builds
 # them, and so does the test tidy/benchmarks.
 add_compile_options(-O2)
 if(RAFTKIT_BUILD_EXAMPLES)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Draws docs/performance.svg from the tables of docs/performance.md."""
+"""Draws docs/reference/performance.svg from the tables of docs/reference/performance.md."""
 import argparse
 import html
 import pathlib
@@ -7,7 +7,7 @@ import re
 import sys
 from collections.abc import Iterator
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/performance.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/performance.md"
 CHART = PAGE.with_suffix(".svg")
 LABEL_WIDTH, UNIT_WIDTH, ROW_HEIGHT = 310, 220, 22  # pixels
 
@@ -59,7 +59,7 @@ def main() -> None:
     if not parser.parse_args().check:
         CHART.write_text(chart(), encoding="utf-8")
     elif CHART.read_text(encoding="utf-8") != chart():
-        sys.exit("docs/performance.svg is out of date; run tests/bench/draw_chart.py")
+        sys.exit("docs/reference/performance.svg is out of date; run tests/bench/draw_chart.py")
 
 
 if __name__ == "__main__":

@@ -2,7 +2,7 @@
 """Measures what many groups on a Host cost, and compares each figure with its target.
 
 Three processes hold one replica of each group. They talk over TCP on loopback and sync every write.
-docs/performance.md explains the figures.
+docs/reference/performance.md explains the figures.
 
 Exit status: 0 all targets hold, 1 a target is missed or a measurement has failed.
 """

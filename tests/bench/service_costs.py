@@ -2,7 +2,7 @@
 """Measures what a call costs on a placed Service, beside the bare Host and the bare RocksDB.
 
 Three processes hold one replica of each group. They talk over TCP on loopback and sync every write. Each of them calls random groups, so two
-calls in three begin on a follower. The CPU time is that of all three. docs/performance.md explains the figures.
+calls in three begin on a follower. The CPU time is that of all three. docs/reference/performance.md explains the figures.
 """
 import argparse
 import itertools

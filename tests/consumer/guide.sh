@@ -1,22 +1,23 @@
 #!/usr/bin/env bash
-# Follows the guide of docs/embedding.md word for word, in a new directory.
+# Follows docs/building/program.md and docs/expert/asio.md word for word, in a new directory.
 # usage: guide.sh DIRECTORY PORT [GIT-URL COMMIT]
 # Without a URL, CMake must find an installed raftkit. With one, the guide's lines for FetchContent replace find_package.
 set -euo pipefail
-page=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../../docs/embedding.md")
+root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 port=$2
 mkdir "$1"
 cd "$1"
 
-# block NAME: what the page shows under that name.
+# block NAME: what the pages show under that name.
 block() {
-  awk -v mark="<!-- test: guide: $1 -->" '$0 == mark { found = 1 } /^```/ && found { if (inside++) exit; next } inside' "$page"
+  awk -v mark="<!-- test: guide: $1 -->" '$0 == mark { found = 1 } /^```/ && found { if (inside++) exit; next } inside' \
+    "$root/docs/building/program.md" "$root/docs/expert/asio.md"
 }
 for file in CMakeLists.txt main.cpp three_nodes.cpp; do
   text=$(block "$file")
   echo "$text" >"$file"
 done
-cp "${page%/*}/../examples/counter/counter.cpp" .
+cp "$root/examples/counter/counter.cpp" .
 for target in lines three_nodes; do block "$target target" >>CMakeLists.txt; done
 if [ $# -gt 2 ]; then
   block FetchContent | sed "s|GIT_REPOSITORY URL|GIT_REPOSITORY $3|; s|GIT_TAG COMMIT|GIT_TAG $4|" >fetch.txt

@@ -58,7 +58,7 @@ done
 
 "$here/readme.sh" "$scratch/readme" "$port"
 
-echo "--- docs/embedding.md, step by step"
+echo "--- the guide, step by step"
 "$here/guide.sh" "$scratch/guide" "$port"
 
 # Each layer asks for no more than it needs.

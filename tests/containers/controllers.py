@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the manifests and the runbooks of docs/containers.md with kubectl, under Kubernetes' scheduler and controllers.
+"""Runs the manifests and the runbooks of docs/kvstore/containers.md with kubectl, under Kubernetes' scheduler and controllers.
 
 Exit status: 0 all holds, 1 not, 77 something that this needs is missing here.
 """

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Builds the container image, and runs the Compose file, the Kubernetes manifests and the runbooks of docs/containers.md.
+"""Builds the container image, and runs the Compose file, the Kubernetes manifests and the runbooks of docs/kvstore/containers.md.
 
 Exit status: 0 all holds, 1 not, 77 something that this needs is missing here.
 """
@@ -23,7 +23,7 @@ from pods import NAMESPACE, SEARCH_DOMAINS, Pods
 from runtime import COMMAND_SECONDS, Container, Runtime, Workload
 
 FILES = pages.ROOT / "examples/kvstore/deploy/container"
-RUNBOOKS = pages.blocks("docs/containers.md")
+RUNBOOKS = pages.blocks("docs/kvstore/containers.md")
 PROGRAMS = ("buildah", "crun", "dnsmasq", "docker-compose", "kube-apiserver", "mmdebstrap")
 
 

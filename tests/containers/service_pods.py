@@ -22,7 +22,7 @@ from runtime import Container, Runtime
 
 WORDS = [f"word{number}" for number in range(40)]
 ANSWER_SECONDS = 60
-STEPS = pages.blocks("docs/deployment.md")
+STEPS = pages.blocks("docs/operating/deployment.md") | pages.blocks("docs/operating/tls.md")
 
 
 def ask(container: Container, line: str) -> str:

@@ -57,7 +57,7 @@ def restore(hosts: list[containers.Host]) -> None:
     for host in hosts[1:]:
         shutil.copytree(first.directory / "root/var/backups", host.directory / "root/var/backups", dirs_exist_ok=True)
     for host in hosts:
-        run(host, f"set -e; day={day}\n" + pages.blocks("docs/deployment.md")["restore the timer's backup"])
+        run(host, f"set -e; day={day}\n" + pages.blocks("docs/operating/deployment.md")["restore the timer's backup"])
     expect(run(first, f"{TOOL} wait"), "All is well with 3 hosts and 16 groups")
     for host in hosts:
         run(host, "sed -i /INITIAL_BACKUP/d /etc/default/word-count && rm -r /var/lib/word-count/backup")
@@ -90,7 +90,7 @@ def try_units(hosts: list[containers.Host]) -> None:
 
     for host in hosts:
         run(host, "install -m 600 renewed.pem /etc/word-count/peer.pem")
-        run(host, pages.blocks("docs/deployment.md")["check the certificate"])
+        run(host, pages.blocks("docs/operating/deployment.md")["check the certificate"])
         run(host, f"{TOOL} may-stop && systemctl stop word-count")
         expect(f"{show(host, 'Result')} {show(host, 'ExecMainCode')} {show(host, 'ExecMainStatus')}", "success 1 0")
         run(host, "systemctl start word-count")
@@ -114,7 +114,7 @@ def inside(options: argparse.Namespace) -> int:
     checkout = pathlib.Path(options.directory, "checkout")
     shutil.copytree(pages.ROOT / SAMPLES, checkout / SAMPLES)
     names = ",".join(f"DNS:{name}" for name in containers.ADDRESSES)
-    subprocess.run(["bash", "-ec", f"names={names}\n" + pages.blocks("docs/deployment.md")["create the certificate"]], cwd=checkout, check=True)
+    subprocess.run(["bash", "-ec", f"names={names}\n" + pages.blocks("docs/operating/tls.md")["create the certificate"]], cwd=checkout, check=True)
     subprocess.run(["openssl", "req", "-x509", "-key", "peer.key", "-days", "4000", "-subj", "/CN=word-count", "-addext", f"subjectAltName={names}",
                     "-out", "renewed.pem"], cwd=checkout, check=True)
     (checkout / "build/release/bin").mkdir(parents=True)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Carries out the runbooks of docs/control.md, and checks that the data outlive them.
+"""Carries out the runbooks of docs/operating, and checks that the data outlive them.
 
 usage: runbooks.py TOOL PROGRAM PORT members|hosts     PROGRAM is the README's example, or the sharded word count
 """
@@ -8,6 +8,11 @@ import sys
 
 from machines import PATIENCE, Machines, until  # It makes harness importable.
 from harness import pages
+
+# Each runbook begins with the cluster that the one before it has left.
+ORDER = {"members": ["grow", "leader", "restart", "replace", "backup", "recover", "level"],
+         "hosts": ["grow", "move", "retire", "remove-group", "backup", "recover"]}
+BLOCKS = {title: text for page in ("runbooks", "backup", "upgrade") for title, text in pages.blocks(f"docs/operating/{page}.md").items()}
 
 
 def run_tool(machines: Machines, name: str, words: list[str], shown: str) -> None:
@@ -43,8 +48,8 @@ def carry_out(machines: Machines, block: str) -> list[str]:
 def main() -> None:
     kind, counts = sys.argv[4], []
     with Machines() as machines:
-        for block in [text for title, text in pages.blocks("docs/control.md").items() if title.startswith(kind)]:
-            started = carry_out(machines, block)
+        for title in sorted((title for title in BLOCKS if title.startswith(kind)), key=lambda title: ORDER[kind].index(title.split()[1])):
+            started = carry_out(machines, BLOCKS[title])
             if kind == "hosts":
                 print("word", file=machines.process("h1").stdin, flush=True)
             counts += [machines.process(name).stdout.readline().strip() for name in (["h1"] if kind == "hosts" else started)]

@@ -14,7 +14,7 @@ raftkit_test(cluster/differential TIMEOUT 200
           --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/data)
 math(EXPR port "${port} + 4")
 raftkit_test(cluster/differential_auth
-  COMMAND $<TARGET_FILE:differential> --server $<TARGET_FILE:kvstore> --auth ${PROJECT_SOURCE_DIR}/docs/etcd-differences.md
+  COMMAND $<TARGET_FILE:differential> --server $<TARGET_FILE:kvstore> --auth ${PROJECT_SOURCE_DIR}/docs/kvstore/etcd-differences.md
           --operations 3000 --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/auth.data)
 math(EXPR port "${port} + 4")
 raftkit_test(cluster/differential_long TIMEOUT 3600

@@ -34,7 +34,7 @@ enum class Treatment : std::uint8_t {
 };
 
 struct KnownAuthDifference {
-  std::string_view sentence;  ///< docs/etcd-differences.md must contain it
+  std::string_view sentence;  ///< docs/kvstore/etcd-differences.md must contain it
   Treatment treatment;
   bool (*applies)(const Situation& situation);
 };

@@ -3,7 +3,7 @@
 
 Compared are the exit status, or that it runs; the streams on which it speaks, though a server that runs may
 say less; and whether a refusal names the flag or the value. flags.txt has every flag, by_hand.py what belongs together. Differences that are
-meant stand in differences.txt, below the sentence of docs/etcd-differences.md that says so; any other one, and
+meant stand in differences.txt, below the sentence of docs/kvstore/etcd-differences.md that says so; any other one, and
 one that stands there but is gone, is a failure.
 
 Exit status: 0 no other differences, 1 some, 77 etcd is not installed.
@@ -29,7 +29,7 @@ from harness.members import etcd_version
 
 NOT_INSTALLED = 77
 HERE = os.path.dirname(os.path.abspath(__file__))
-PAGE = os.path.join(HERE, "../../docs/etcd-differences.md")
+PAGE = os.path.join(HERE, "../../docs/kvstore/etcd-differences.md")
 PORTS_PER_JOB = 4
 
 
@@ -143,7 +143,7 @@ def main():
     reasons = read_reasons(etcd_version(options.etcd).rpartition(".")[0])
     counts = judge(results, reasons, options.verbose)
     show_table(counts, reasons)
-    complaints = [f"docs/etcd-differences.md does not say: {sentence}" for sentence in missing_on_page(reasons)]
+    complaints = [f"docs/kvstore/etcd-differences.md does not say: {sentence}" for sentence in missing_on_page(reasons)]
     for program in (options.etcd, options.kvstore):
         missing = shown_flags(program) - {flag.name for flag in flags}
         complaints += [f"flags.txt has no --{name} of {program}" for name in sorted(missing)]

@@ -10,7 +10,7 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 MEMORY_BYTES = 8 << 30
 # Its example is compiled.
-BUILT_PAGE = "docs/embedding.md"
+BUILT_PAGE = "docs/expert/asio.md"
 
 
 class NoExam(Exception):

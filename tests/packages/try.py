@@ -93,7 +93,7 @@ def try_library(host):
     host.expect(f"raftkit-inspect --version && {APT} ./packages/kvstore_*.deb", seconds=INSTALL_SECONDS)
     host.expect("apt-get remove --yes libraftkit-dev && raftkit-ctl --version && raftkit-inspect --version")
     host.expect(f"{APT} ./packages/libraftkit-dev_*.deb && apt-get purge --yes kvstore </dev/null && raftkit-inspect --version")
-    host.expect("cd /usr/share/doc/libraftkit-dev/docs && ls embedding.md ../include/raftkit/node.hpp")
+    host.expect("cd /usr/share/doc/libraftkit-dev/docs && ls tutorial.md ../include/raftkit/node.hpp")
     host.expect("tests/consumer/run.sh --installed /tmp/consumer", "all consumers work", seconds=INSTALL_SECONDS)
 
 

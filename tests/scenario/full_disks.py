@@ -248,7 +248,7 @@ def snapshot_waits_for_space(cluster: Cluster) -> None:
 def formula_of_the_manual_is_enough(cluster: Cluster) -> None:
     """With a store close to its quota, a member collects garbage, keeps a full log, sends a backup and gets a snapshot."""
     quota_mib = int(os.environ.get("RAFTKIT_QUOTA_MIB", "64"))
-    factor, more_mib = re.search(r"disk size = ([\d.]+) × quota \+ (\d+) MiB", (ROOT / "docs/operations.md").read_text()).groups()
+    factor, more_mib = re.search(r"disk size = ([\d.]+) × quota \+ (\d+) MiB", (ROOT / "docs/kvstore/operations.md").read_text()).groups()
     keys = (quota_mib - 10) // 7 * 7 + 1
     with small_disks(cluster, int(float(factor) * quota_mib) + int(more_mib), [2], is_ext4=True):
         member = start(cluster, f"--quota-backend-bytes={quota_mib * MIB}", "--unsafe-no-fsync", "--election-timeout=3000")

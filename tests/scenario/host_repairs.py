@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Damages a file of one host of examples/shards, which must heal or name the way out, and never give a wrong answer.
 
-Each trial is one cell of the table in docs/hosts.md. The program is the one beside --kvstore.
+Each trial is one cell of the table in docs/reference/damage.md. The program is the one beside --kvstore.
 """
 import pathlib
 import random

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Three hosts with systemd, set up and handled as docs/operations.md and docs/troubleshooting.md say.
+"""Three hosts with systemd, set up and handled as docs/kvstore/operations.md and docs/kvstore/troubleshooting.md say.
 
 The hosts are containers that systemd-nspawn boots: with a root directory of their own over this machine's /usr, and the
 addresses that the shipped units name, in a network of their own. All of it lives in namespaces that end with the test.
@@ -21,8 +21,8 @@ from harness import pages
 from harness.cases import NOT_INSTALLED, Failed
 from harness.containers import ADDRESSES, STEP_SECONDS, Host, furnish_namespaces, missing, must, run_in_namespaces, show
 
-PAGE = "docs/operations.md"
-TROUBLESHOOTING = "docs/troubleshooting.md"
+PAGE = "docs/kvstore/operations.md"
+TROUBLESHOOTING = "docs/kvstore/troubleshooting.md"
 UNITS = "examples/kvstore/deploy"
 JOURNAL = "journalctl --unit='kvstore-*' --output=cat --no-pager --lines=25"
 # These only look, so that they can be asked again until the answer is what the page says.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares docs/monitoring.md, the alert rules and the dashboard with what real members report.
+"""Compares docs/kvstore/monitoring.md, the alert rules and the dashboard with what real members report.
 
 Exit status: 0 all cases pass, 1 one fails, 77 etcdctl is not installed.
 """
@@ -13,8 +13,8 @@ from harness.http_calls import text_of
 from harness.members import wait_until
 from harness.steps import http_status
 
-PAGE = "docs/monitoring.md"
-FILES_WITH_METRICS = [PAGE, "docs/troubleshooting.md", "examples/kvstore/deploy/alerts.yml", "examples/kvstore/deploy/grafana.json"]
+PAGE = "docs/kvstore/monitoring.md"
+FILES_WITH_METRICS = [PAGE, "docs/kvstore/troubleshooting.md", "examples/kvstore/deploy/alerts.yml", "examples/kvstore/deploy/grafana.json"]
 # The log events of a conversion of etcd's directory only look like metrics. That of a storm exists only while one lasts, which
 # tests/unit/kvstore_rpc/scans_test.cpp checks.
 METRIC = re.compile(r"\b(?!etcd_directory_|etcd_files_kept|kvstore_read_storm_keys_per_second)(?:etcd|grpc_server|kvstore|os|process)_[a-z0-9_]+")

@@ -82,7 +82,7 @@ def run(upgrade: StoppedUpgrade) -> None:
             raise Failed(f"the upgrade has changed revision {before}")
         if is_held:
             upgrade.wait_for_level(HELD_LEVEL)
-            upgrade.shell(pages.blocks("docs/upgrade.md")["end the hold"])
+            upgrade.shell(pages.blocks("docs/kvstore/upgrade.md")["end the hold"])
         upgrade.wait_for_level(NEWEST_LEVEL)
         upgrade.delete(1, "b/", KEYS)
         upgrade.compact(0, upgrade.large.churn())

@@ -24,7 +24,7 @@ from harness.members import wait_until
 from harness.releases import PREVIOUS_RELEASE, released_program
 from harness.shards_machines import HOSTS, demo
 
-STEPS = pages.blocks("docs/upgrade.md")
+STEPS = pages.blocks("docs/operating/upgrade.md")
 
 
 class Upgrade:

@@ -163,7 +163,7 @@ def new_crl_closes_only_the_connections_that_it_revokes(cluster: Cluster) -> Non
 
 def shared_certificate_of_the_samples_can_get_more_names(cluster: Cluster) -> None:
     """The first member has the first certificate, and the second has one that was issued again for its name."""
-    create = pages.blocks("docs/deployment.md")["create the certificate"]
+    create = pages.blocks("docs/operating/tls.md")["create the certificate"]
     again = "openssl req -x509 -key peer.key" + create[create.index(" \\\n"):]
     subprocess.run(["bash", "-ec", f"names=IP:127.0.0.1\n{create}\ncp peer.pem first.pem\nnames=$names,DNS:localhost\n{again}"],
                    cwd=cluster.directory, check=True, capture_output=True)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Damages a file of one kvstore member under load, and expects it to heal without a command and without a wrong answer.
 
-Each trial is one cell of the table in docs/troubleshooting.md: a kind of file, a kind of damage, and a member that runs or is stopped.
+Each trial is one cell of the table in docs/kvstore/troubleshooting.md: a kind of file, a kind of damage, and a member that runs or is stopped.
 Only a member that has lost its identity or the end of its log may refuse to start instead. The last lines count the outcomes.
 """
 import base64

@@ -20,7 +20,7 @@ from harness.steps import REMOVED, ended, must, refusal, status
 
 PREFIX = "runbook: "
 PAGES = ("runbooks", "tls", "auth", "backup", "witness")
-BLOCKS = {name: text for page in PAGES for name, text in pages.blocks(f"docs/{page}.md").items()}
+BLOCKS = {name: text for page in PAGES for name, text in pages.blocks(f"docs/kvstore/{page}.md").items()}
 
 
 class Operator:

@@ -183,8 +183,8 @@ def judge(table: Table, states: list[State]) -> bool:
     problems = [f"the state {state.name} could not be asked" for state in states if not table.tries[state.name]]
     if not table.setups:  # Otherwise the seed decides which entries are needed.
         problems += [f"differences.txt:{entry.line} explains no cell; remove it" for entry in table.needless_entries()]
-        problems += [f"docs/etcd-differences.md does not say: {reason}"
-                     for reason in undocumented(table.entries, ROOT / "docs/etcd-differences.md")]
+        problems += [f"docs/kvstore/etcd-differences.md does not say: {reason}"
+                     for reason in undocumented(table.entries, ROOT / "docs/kvstore/etcd-differences.md")]
     problems += [f"{method} has no row in methods.py" for method in methods_without_row()]
     for problem in problems:
         print("FAILED:", problem)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Fails unless the table in docs/log-events.md has exactly the events that the code can log as a warning or an error.
+"""Fails unless the table in docs/reference/log-events.md has exactly the events that the code can log as a warning or an error.
 
 usage: check_log_events.py ROOT [--write]
   --write  regenerate the table's names, levels and order first. The cells with meanings and remedies are kept.
@@ -13,7 +13,7 @@ import re
 import sys
 from typing import NamedTuple
 
-PAGE = "docs/log-events.md"
+PAGE = "docs/reference/log-events.md"
 FOLDERS = ("src", "include", "examples/kvstore")
 LEVELS = ("error", "warn", "info", "debug")
 TABLE = re.compile(r"(\| Event \| Level \| Meaning \| Remedy \|\n\|[-|]+\n)((?:\|.*\n)*)")

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Follows the guide of docs/embedding.md with raftkit fetched from this repository's HEAD by FetchContent.
+# Follows the guide of docs/building/program.md with raftkit fetched from this repository's HEAD by FetchContent.
 # usage: tests/toolchains/fetch_guide.sh
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."

@@ -1,4 +1,4 @@
-# Prometheus alert rules for kvstore. docs/monitoring.md explains the metrics and shows how to load this file.
+# Prometheus alert rules for kvstore. docs/kvstore/monitoring.md explains the metrics and shows how to load this file.
 #
 # The rules expect one job for each cluster, with a name that begins with "kvstore". The quorum rules treat every target of
 # the job as a voter, so include a witness in the job.
@@ -207,7 +207,7 @@ groups:
           severity: critical
         annotations:
           summary: The member {{ $labels.instance }} has the alarm {{ $labels.alarm_type }}.
-          description: Its log names the cause, and troubleshooting.md has the remedy.
+          description: Its log names the cause, and docs/kvstore/troubleshooting.md has the remedy.
 
       # A snapshot from the leader needs twice the size of the store.
       - alert: KvstoreDiskSpaceLow

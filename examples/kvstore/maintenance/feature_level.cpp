@@ -21,7 +21,7 @@ void carry_out_downgrade(const ServiceContext& context,
   if (call->request.action() != DowngradeRequest::CANCEL) {
     return call->finish({StatusCode::failed_precondition,
                          "kvstore: a cluster cannot be downgraded; a rollback to the previous "
-                         "release needs no request, as docs/upgrade.md describes"});
+                         "release needs no request, as docs/kvstore/upgrade.md describes"});
   }
   if (context.state_machine.feature_level().ceiling == 0)
     return call->finish({StatusCode::failed_precondition, "etcdserver: no inflight downgrade job"});

@@ -93,12 +93,12 @@ void Quarantine::tick() {
   prove_repair();
   const bool is_named = is_named_corrupt(context_);
   if (std::exchange(is_logged_, is_named) != is_named) {
-    context_.log->log(is_named ? raftkit::LogLevel::error : raftkit::LogLevel::info,
-                      is_named ? "quarantined" : "quarantine_ended",
-                      is_named
-                          ? "the CORRUPT alarm is raised for this member, so it serves no data "
-                            "until it is repaired; see Data corruption in docs/troubleshooting.md"
-                          : "the CORRUPT alarm is cleared, and this member serves data again");
+    context_.log->log(
+        is_named ? raftkit::LogLevel::error : raftkit::LogLevel::info,
+        is_named ? "quarantined" : "quarantine_ended",
+        is_named ? "the CORRUPT alarm is raised for this member, so it serves no data "
+                   "until it is repaired; see Data corruption in docs/kvstore/troubleshooting.md"
+                 : "the CORRUPT alarm is cleared, and this member serves data again");
   }
   start_repair();
   end_lasting_calls();

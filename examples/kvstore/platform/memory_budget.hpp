@@ -9,7 +9,8 @@
 
 namespace kvstore::platform {
 
-/// The parts of the limit, in 128ths. docs/operations.md says what happens when one is used up.
+/// The parts of the limit, in 128ths. docs/kvstore/operations.md says what happens when one is used
+/// up.
 struct Share {
   static constexpr std::size_t kWhole = 128;
 

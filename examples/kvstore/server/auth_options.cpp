@@ -61,12 +61,14 @@ bool has_plain_tcp(const std::vector<config::Url>& urls) {
 }  // namespace
 
 void add_auth_options(config::OptionTable& table, ServerOptions& options) {
-  table.add({.name = "auth-token",
-             .group = "Auth",
-             .help = "Kind of token that a login returns: simple, or jwt followed by the settings "
-                     "sign-method, priv-key, pub-key, ttl and aud (see auth.md). An empty value "
-                     "disables password logins. Use the same value on all members."},
-            config::bind_plain(options.auth_token));
+  table.add(
+      {.name = "auth-token",
+       .group = "Auth",
+       .help =
+           "Kind of token that a login returns: simple, or jwt followed by the settings "
+           "sign-method, priv-key, pub-key, ttl and aud (see docs/kvstore/auth.md). An empty value "
+           "disables password logins. Use the same value on all members."},
+      config::bind_plain(options.auth_token));
   table.add({.name = "auth-token-ttl",
              .group = "Auth",
              .help = "Time after its last use at which a simple token expires.",

@@ -92,12 +92,14 @@ Result<void> check_client_urls(ServerOptions& options, config::Run& run) {
 }
 
 void add_limits(config::OptionTable& table, ServerOptions& options) {
-  table.add({.name = "quota-backend-bytes",
-             .group = "Member",
-             .help = "Storage quota in bytes. When the store reaches this size, the cluster "
-                     "refuses puts and lease grants (see operations.md). 0 selects 2 GiB, and a "
-                     "negative value disables the quota."},
-            config::bind(options.quota_backend_bytes));
+  table.add(
+      {.name = "quota-backend-bytes",
+       .group = "Member",
+       .help =
+           "Storage quota in bytes. When the store reaches this size, the cluster "
+           "refuses puts and lease grants (see docs/kvstore/operations.md). 0 selects 2 GiB, and a "
+           "negative value disables the quota."},
+      config::bind(options.quota_backend_bytes));
   table.add({.name = "max-txn-ops",
              .group = "Member",
              .help = "Maximum number of comparisons in a transaction, and of operations in each of "
@@ -216,7 +218,7 @@ config::Program program() {
                      "Experimental",
                      "Unsafe",
                      "Deprecated"},
-          .operations_page = "runbooks.md",
+          .operations_page = "docs/kvstore/runbooks.md",
           // Its backups are etcd's snapshot files.
           .has_backup_options = false};
 }

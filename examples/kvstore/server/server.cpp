@@ -421,9 +421,10 @@ raftkit::LaunchOptions common_launch_options(const ServerOptions& options,
                              "repair"}) {
       if (command == safe) return {};
     }
-    return raftkit::Error(raftkit::Errc::not_supported,
-                          "kvstore does not take " + std::string(command) +
-                              " from raftkit-ctl: use etcdctl, as docs/runbooks.md describes");
+    return raftkit::Error(
+        raftkit::Errc::not_supported,
+        "kvstore does not take " + std::string(command) +
+            " from raftkit-ctl: use etcdctl, as docs/kvstore/runbooks.md describes");
   };
   launch.version_json = version_json(options.reported_version);
   launch.max_command_bytes =

@@ -132,8 +132,8 @@ void SimCluster::apply(const SimFaultStep& step) {
   });
 }
 
-/// The bound of docs/witness.md assumes the default timing and accurate clocks. Writes that were
-/// forwarded to a lost leader hold memory until they time out, which must not exhaust a limit.
+/// The bound of docs/expert/witness.md assumes the default timing and accurate clocks. Writes that
+/// were forwarded to a lost leader hold memory until they time out, which must not exhaust a limit.
 bool SimCluster::promises_short_gap() const {
   const SimSettings& settings = world_.settings;
   const NodeOptions usual;

@@ -81,7 +81,7 @@ def check_objects(server: ApiServer, versions: list[str], wanted: dict[str, list
 
 
 def move(cluster: Cluster, program: str) -> None:
-    """Follows the runbooks of docs/backup.md."""
+    """Follows the runbooks of docs/kvstore/backup.md."""
     leases = sorted(must(["lease", "list"], cluster.client(0)).splitlines())
     path = backups.save(cluster, "snapshot")
     backups.replace(cluster, program, 1)

@@ -13,7 +13,7 @@ const OPTIONS = {
 };
 const LASTING_TTL_SECONDS = 12; // outlasts a restart of all members on a busy machine
 // etcd3 repeats a call with an expired token from inside the member's circuit breaker. If that call is the breaker's trial
-// after an outage and the repetition picks the same member, it waits for itself forever. docs/auth.md gives this remedy.
+// after an outage and the repetition picks the same member, it waits for itself forever. docs/kvstore/auth.md gives this remedy.
 const WITHOUT_CIRCUIT_BREAKERS = { host: () => ({ execute: async call => call() }) };
 
 class Cluster {

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the alert rules and the Prometheus configuration of docs/monitoring.md with promtool.
+"""Checks the alert rules and the Prometheus configuration of docs/kvstore/monitoring.md with promtool.
 
 Exit status: 0 all checks pass, 1 one fails, 77 promtool is not installed.
 """
@@ -17,7 +17,7 @@ from harness.cases import NOT_INSTALLED  # noqa: E402  pylint: disable=wrong-imp
 
 RULES = pages.ROOT / "examples/kvstore/deploy/alerts.yml"
 TESTS = HERE / "alerts_test.yml"
-PAGE = "docs/monitoring.md"
+PAGE = "docs/kvstore/monitoring.md"
 
 
 def alerts_in(path):

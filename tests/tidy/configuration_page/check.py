@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Fails when something that is made from the table of options is not what the table gives: the tables in
-docs/configuration.md and, under examples/kvstore, the sample of a configuration file, kvstore's manual page and its
+docs/kvstore/configuration.md and, under examples/kvstore, the sample of a configuration file, kvstore's manual page and its
 completion for bash. The manual pages of raftkit-inspect, and of raftkit-ctl beside it, have to show what --help prints.
 
 usage: check.py [CONFIGURATION_PAGE RAFTKIT_INSPECT] [--write]
@@ -16,7 +16,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 KVSTORE = ROOT / "examples/kvstore"
-PAGE = ROOT / "docs/configuration.md"
+PAGE = ROOT / "docs/kvstore/configuration.md"
 # The generated part stands between a line that says how to mend it, and one that ends it.
 MARKS = re.compile(r"^((?:<!--|\.\\\") .*; mend \S+ with \S*check\.py --write(?: -->)?\n)(.*)"
                    r"^((?:<!--|\.\\\") End of .*\n)", re.MULTILINE | re.DOTALL)

@@ -1,4 +1,5 @@
-// Prints what the server's own table of options gives: the tables of docs/configuration.md or, with
+// Prints what the server's own table of options gives: the tables of docs/kvstore/configuration.md
+// or, with
 // --sample, a configuration file to begin with, with --manual the options in the manual page, with
 // --completion a script for bash.
 #include <cstdio>

@@ -1,4 +1,4 @@
-// Holds the tables of docs/retries.md against the headers, and against what real nodes do.
+// Holds the tables of docs/reference/errors.md against the headers, and against what real nodes do.
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
@@ -47,7 +47,7 @@ std::map<error_code, std::string> error_names() {
 /// Returns the cell after the error, in the first row that begins with `prefix` and covers it.
 std::string look_up(const std::string& prefix, const std::string& error) {
   const auto rows = find_rows(
-      "docs/retries.md",
+      "docs/reference/errors.md",
       "^" + prefix + R"(\| (?:`)" + error + R"(`|any|any other) \| (yes|no|if idempotent) \|)");
   REQUIRE_FALSE(rows.empty());
   return rows[0][0];
@@ -248,8 +248,8 @@ TEST_CASE("The manual gives each call a kind", "[retries]") {
     for (const Row& call : calls) {
       if (call[0] == "async_stop") continue;
       CAPTURE(type, call);
-      const auto kinds =
-          find_rows("docs/retries.md", R"(^\| ([a-z ]+)\| .*`)" + type[0] + "::" + call[0] + "`");
+      const auto kinds = find_rows("docs/reference/errors.md",
+                                   R"(^\| ([a-z ]+)\| .*`)" + type[0] + "::" + call[0] + "`");
       REQUIRE_FALSE(kinds.empty());
       CHECK_FALSE(look_up(R"(\| )" + kinds[0][0], "stopped").empty());
     }

@@ -1,5 +1,5 @@
-// With any options of docs/rocksdb.md, file errors and power cuts, a state machine gives the
-// answers and digests of one that has no faults, no pool and no table files.
+// With any options of docs/reference/rocksdb.md, file errors and power cuts, a state machine gives
+// the answers and digests of one that has no faults, no pool and no table files.
 #include <cstdlib>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/memtablerep.h>

@@ -1,4 +1,4 @@
-// The procedures of docs/embedding.md and docs/hosts.md, with the calls of Service alone. Adding
+// The procedures of docs/expert, with the calls of Service alone. Adding
 // and removing a member are in member_test.cpp, and draining and upgrading a host in host_test.cpp.
 #include "unit/service/services.hpp"
 

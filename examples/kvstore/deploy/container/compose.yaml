@@ -1,4 +1,4 @@
-# Three members on one machine, for development. See docs/containers.md.
+# Three members on one machine, for development. See docs/kvstore/containers.md.
 x-member: &member
   image: kvstore:0.8.0
   restart: unless-stopped

@@ -1,4 +1,4 @@
-# Three members in any namespace. See docs/containers.md.
+# Three members in any namespace. See docs/kvstore/containers.md.
 
 # Clients connect to this Service.
 apiVersion: v1
@@ -52,7 +52,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: kvstore}
 spec:
-  replicas: 3  # Scaling does not change the cluster's membership, so follow docs/containers.md.
+  replicas: 3  # Scaling does not change the cluster's membership, so follow docs/kvstore/containers.md.
   serviceName: kvstore-peers
   podManagementPolicy: Parallel  # The first member cannot become ready alone.
   # A rolling update ignores the disruption budget, and would stop a second member while one is missing. Use restart.sh.

@@ -12,7 +12,7 @@
 
 namespace raftkit::testing {
 
-/// Does only what docs/placement.md asks of an operator: it starts and retires hosts, adds groups,
+/// Does only what the manual asks of an operator: it starts and retires hosts, adds groups,
 /// and pauses the moves. Owner: the simulation.
 class SimPlacement {
  public:
