@@ -729,8 +729,8 @@ class Service : public Replica {
   /// the option or the file, and the remedy.
   ///
   ///     LaunchOptions options;
-  ///     options.state_machine = [](const StateMachineHome&) { return std::make_unique<Counter>();
-  ///     }; const Result<Service> member = Service::start(options);
+  ///     options.state_machine = [](const auto&) { return std::make_unique<Counter>(); };
+  ///     const Result<Service> member = Service::start(options);
   ///
   /// Errors:
   /// - invalid_option: An option is invalid, or contradicts the data directory.

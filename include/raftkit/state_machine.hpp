@@ -91,9 +91,8 @@ class StateMachine {
   /// own are not shown, so `last` may lie beyond the last command; commands may be empty). An
   /// on-disk state machine stores `last.index` atomically with the effects.
   ///
-  ///     void apply(std::span<const Command> commands, EntryId, std::span<Bytes> results) override
-  ///     {
-  ///       for (std::size_t i = 0; i < commands.size(); ++i)
+  ///     void apply(std::span<const Command> batch, EntryId, std::span<Bytes> results) override {
+  ///       for (std::size_t i = 0; i < batch.size(); ++i)
   ///         results[i] = Bytes::copy_of(std::to_string(++sum));
   ///     }
   virtual void apply(std::span<const Command> commands, EntryId last, std::span<Bytes> results) = 0;
@@ -165,8 +164,8 @@ class StateMachine {
   /// CommandVersions::newest.
   ///
   ///     CommandVersions command_versions() const override {
-  ///       return {.newest = 1, .of = [](const Bytes& it) { return it.view() == "reset" ? 1U : 0U;
-  ///       }};
+  ///       const auto of = [](const Bytes& sent) { return sent.view() == "reset" ? 1U : 0U; };
+  ///       return {.newest = 1, .of = of};
   ///     }
   [[nodiscard]] virtual CommandVersions command_versions() const { return {}; }
 
@@ -239,9 +238,12 @@ class StateMachine {
 /// Forwards every call to another state machine. Derive from it, and override what should differ.
 /// Replica::read() finds the wrapped one. Threads: as for StateMachine.
 ///
-/// A wrapper with a state of its own must include that state in capture(), restore() and
-/// async_sync(). It must also return false from survives_full_disk(), unless that holds for its own
-/// files too.
+/// Around a state machine with sessions, apply() sees the sessions' encoded requests, including
+/// repeated ones. A wrapper with a state of its own must include that state in capture(), restore()
+/// and async_sync(). It must also return false from these:
+/// - survives_full_disk(), unless that holds for its own files too
+/// - has_file_snapshots(), if it changes the bytes of capture()
+/// - answers_queries_in_parallel(), if its queries read its own state
 class StateMachineWrapper : public StateMachine {
  public:
   /// Owns `machine`, which must not be null.

@@ -32,7 +32,7 @@ Remedy Remedies::for_lost_quorum(const GroupView& group) const {
   const std::string title =
       view_.has_hosts ? "Recover groups that have lost their quorum" : "Recover from a lost quorum";
   return {advice + " Only if they are gone for good, follow " +
-          (permission_for("recover") ? "the runbook \"" + title + "\" in the manual of raftkit-ctl"
+          (permission_for("recover") ? "the runbook \"" + title + "\" in raftkit's manual"
                                      : "the program's runbook for a lost quorum") +
           ", which can lose writes."};
 }
