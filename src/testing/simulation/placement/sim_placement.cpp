@@ -7,6 +7,12 @@
 
 namespace raftkit::testing {
 
+SimPlacement::SimPlacement(SimWorld& world)
+    : world_(world), groups_(world.settings.placement.groups) {
+  for (const auto& [id, host] : world.hosts)
+    host->zone = static_cast<std::uint32_t>(id.value % world.settings.zones);
+}
+
 placement::Setup SimPlacement::setup_of(SimHost& host) const {
   const SimSettings& settings = world_.settings;
   placement::Setup setup{settings.placement, {}};
