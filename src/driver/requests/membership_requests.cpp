@@ -66,7 +66,10 @@ Result<void> MembershipRequests::check_copies(const MembershipChange& change) co
   if (!state_.leads() || change.steps.empty()) return {};
   const auto changed = core::change_membership(*state_.membership(), change);
   if (!changed) return {};
-  const auto can_vote = [this](NodeId voter) {
+  // A witness that has never run would not elect the last data member, even if it starts. (W13)
+  const auto can_vote = [&](NodeId voter) {
+    const Member* member = changed->membership.find(voter);
+    if (member != nullptr && member->is_witness && member->store == StoreId{0}) return false;
     return reports_.health_of(voter).condition != Condition::failed;
   };
   const bool shrinks = changed->membership.voters.size() < state_.membership()->voters.size();

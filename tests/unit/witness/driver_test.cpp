@@ -67,6 +67,26 @@ TEST_CASE("A founding witness publishes itself and applies no command", "[witnes
   CHECK(group.applied(1) == Strings{"a"});
 }
 
+TEST_CASE("A removal waits until the witness on which it leaves the quorum has run",
+          "[witness][driver]") {
+  DriverGroup group({.founders = Shape{2, 1}.founders()});
+  group.hold(3, Port::network);
+  group.elect(1);
+  group.tick_all(4);
+  const auto removal = [&] {
+    const auto answer = group.change(1, MemberOperation::remove, 2);
+    group.tick_all(3);
+    REQUIRE(answer->count == 1);
+    return answer->code;
+  };
+
+  CHECK(removal() == Errc::not_caught_up);
+
+  group.resume(3, Port::network);
+  group.tick_all(5 * kTimeout);
+  CHECK_FALSE(removal());
+}
+
 TEST_CASE("The gauge and the status follow the leader's reliance", "[witness][driver]") {
   Group group({2, 1});
   const int changes = group.ports(1).status_changes;
