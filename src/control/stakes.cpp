@@ -67,7 +67,7 @@ Remains remains_of(const ClusterView& view,
   // A host starts a new witness when the leader invites it. A single member needs an operator.
   for (const NodeId host : newcomers) {
     ++left.voters;
-    if (!view.has_hosts || (view.hosts.contains(host) && !view.hosts.at(host).is_reached)) continue;
+    if (!view.has_hosts || !view.hosts.contains(host) || !view.hosts.at(host).is_reached) continue;
     left.running.insert(host);
     left.working.insert(host);
   }

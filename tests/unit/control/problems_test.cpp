@@ -238,6 +238,20 @@ TEST_CASE("A move without progress is a problem with its last error") {
   CHECK_THAT(problem.text, Contains(make_error_code(Errc::already_exists).message()));
 }
 
+TEST_CASE("A witness on a host that nobody has reached does not count for the quorum") {
+  Members members(3);
+  const auto refusal = [&] {
+    ClusterView view = members.view();
+    view.has_hosts = true;
+    return message_of(weigh(view, {}, Step::add_voter, {NodeId{4}}));
+  };
+  CHECK(refusal().empty());
+
+  members.kill(kTwo);
+
+  CHECK_THAT(refusal(), Contains("no working quorum"));
+}
+
 TEST_CASE("No step may end a working quorum") {
   Members members(3);
   CHECK(members.refusal(Step::stop, {kOne}).empty());
