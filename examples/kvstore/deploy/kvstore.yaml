@@ -65,7 +65,7 @@
 #listen-client-http-urls: ""
 
 # Storage quota in bytes. When the store reaches this size, the cluster refuses puts and lease
-# grants (see operations.md). 0 selects 2 GiB, and a negative value disables the quota.
+# grants (see docs/kvstore/operations.md). 0 selects 2 GiB, and a negative value disables the quota.
 #quota-backend-bytes: 0
 
 # Maximum number of comparisons in a transaction, and of operations in each of its branches.
@@ -266,8 +266,8 @@
 # --- Auth
 
 # Kind of token that a login returns: simple, or jwt followed by the settings sign-method, priv-key,
-# pub-key, ttl and aud (see auth.md). An empty value disables password logins. Use the same value on
-# all members.
+# pub-key, ttl and aud (see docs/kvstore/auth.md). An empty value disables password logins. Use the
+# same value on all members.
 #auth-token: "simple"
 
 # Time after its last use at which a simple token expires. Unit: s.
@@ -347,7 +347,7 @@
 
 # Start a new single-member cluster from this member's data. Use this to recover when a majority of
 # the members is permanently lost. It serves once, and then needs a start without it. See
-# runbooks.md.
+# docs/kvstore/runbooks.md.
 #force-new-cluster: false
 
 # Take part in the cluster although an earlier run has stopped with a verdict, for example because
