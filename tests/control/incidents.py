@@ -94,7 +94,7 @@ def follow_runbook(machines: Machines, name: str, problem: Problem) -> None:
     """The remedy has no command, but names a section of the manual that has one."""
     assert not problem["command"] and "raftkit-ctl re" not in problem["remedy"], problem
     title = re.search(r'the runbook "(.*?)"', problem["remedy"])[1]
-    section = re.search(rf"^### {title}$(.*?)^##", (ROOT / "docs/operating/runbooks.md").read_text(), re.MULTILINE | re.DOTALL)[1]
+    section = re.search(rf"^### {title}$(.*?)(^##|\Z)", (ROOT / "docs/operating/runbooks.md").read_text(), re.MULTILINE | re.DOTALL)[1]
     words = re.search(r"# raftkit-ctl (recover.*)", section)[1].split()
     until(lambda: machines.ctl(name, *words).returncode == 0, f"{name} accepts the runbook's command")
 
