@@ -137,10 +137,13 @@ void Failover::alarm() {
 void Failover::on_vote_request(const Envelope& envelope, const VoteRequest& request) {
   if (campaigns_left_ == 0 || envelope.term < node_.term()) return;
   const RaftStatus status = node_.status();
-  if (status.role == Role::candidate && request.kind != VoteKind::pre_vote &&
-      envelope.term == status.term) {
+  const bool is_election = request.kind != VoteKind::pre_vote;
+  // An election in a later term is about to end this member's own campaign.
+  const bool follows =
+      status.role == Role::follower || (is_election && envelope.term > status.term);
+  if (status.role == Role::candidate && is_election && envelope.term == status.term) {
     if (std::exchange(split_term_, status.term) != status.term) set_alarm(1);
-  } else if (status.role == Role::follower && request.last.index >= status.last) {
+  } else if (follows && request.last.index >= status.last) {
     set_alarm(1);
   }
 }
