@@ -5,7 +5,7 @@
 
 #include "raftkit/service.hpp"
 
-using namespace raftkit;
+using namespace raftkit;  // NOLINT(google-build-using-namespace): as in the tutorial
 
 namespace {
 

@@ -54,9 +54,12 @@ def problems(headers: pathlib.Path, compiler: list[str]) -> Iterator[str]:
             if not examples:
                 yield f"{header}: the comment of {call}() has no example"
             for number, example in enumerate(examples):
-                is_member = "override" in example
-                source += f"struct {call}_{number} : Counter {{\n{example}}};\n" if is_member else f"int {call}_{number}() {{\n{example}return 0;}}\n"
-    compiled = subprocess.run([*compiler, "-std=c++20", "-fsyntax-only", f"-I{headers.parent}", "-xc++", "-"], input=source, text=True, check=False)
+                if "override" in example:
+                    source += f"struct {call}_{number} : Counter {{\n{example}}};\n"
+                else:
+                    source += f"int {call}_{number}() {{\n{example}return 0;}}\n"
+    command = [*compiler, "-std=c++20", "-fsyntax-only", f"-I{headers.parent}", "-xc++", "-"]
+    compiled = subprocess.run(command, input=source, text=True, check=False)
     if compiled.returncode != 0:
         yield "an example does not compile"
     text = (headers / "state_machine.hpp").read_text()
