@@ -86,7 +86,7 @@ bool Driver::may_delay_apply() const {
   const std::size_t most_bytes =
       std::min(std::size_t{64} << 10, options_.raft.max_uncommitted_bytes / 4);
   return outgoing_.are_writes_frequent() && soft_state().role == Role::follower && !has_callers() &&
-         !refusal() && newly_dispatched_bytes_ < most_bytes;
+         !refusal() && !is_short_of_memory_ && newly_dispatched_bytes_ < most_bytes;
 }
 
 bool Driver::survives(const Result<void>& outcome) {

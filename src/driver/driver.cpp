@@ -99,6 +99,7 @@ void Driver::start() {
 void Driver::propose(Bytes command, ProposeHandler handler, const ProposalTerms& terms) {
   if (const auto refused = refusal_of_callers())
     return proposals_.refuse(std::move(handler), *refused);
+  if (is_short_of_memory_) return proposals_.refuse(std::move(handler), Errc::overloaded);
   if (!takes_commands()) return proposals_.refuse(std::move(handler), Errc::out_of_space);
   if (terms.only_in && (!leads() || node_.term() != terms.only_in))
     return proposals_.refuse(std::move(handler), Errc::not_leader);
@@ -108,13 +109,17 @@ void Driver::propose(Bytes command, ProposeHandler handler, const ProposalTerms&
 void Driver::read_index(ReadHandler handler, detail::CallPtr call) {
   if (life_.takes_requests() && is_witness())
     return reads_.refuse(std::move(handler), Errc::is_witness);
-  read_membership(std::move(handler), std::move(call));
+  add_read(std::move(handler), std::move(call), Reads::Subject::state);
 }
 
-void Driver::read_membership(ReadHandler handler, detail::CallPtr call) {
+void Driver::read_membership(ReadHandler handler) {
+  add_read(std::move(handler), {}, Reads::Subject::membership);
+}
+
+void Driver::add_read(ReadHandler handler, detail::CallPtr call, Reads::Subject subject) {
   if (!life_.takes_requests()) return reads_.refuse(std::move(handler), Errc::stopped);
   if (!is_sound()) return reads_.refuse(std::move(handler), Errc::damaged);
-  reads_.add(std::move(handler), std::move(call));
+  reads_.add(std::move(handler), std::move(call), subject);
 }
 
 void Driver::wait_applied(Index index,
@@ -328,7 +333,8 @@ void Driver::on_forwarded(Envelope& envelope) {
   auto& request = std::get<ProposeRequest>(envelope.message);
   if (!proposals_.is_new(envelope.from, request.tag)) return;
   ProposeResponse response{request.tag, std::nullopt};
-  const bool may_be_commands = takes_commands() && !is_leaving(envelope.from);
+  const bool may_be_commands =
+      takes_commands() && !is_short_of_memory_ && !is_leaving(envelope.from);
   const auto fits = [&](const Proposal& each) {
     return proposals_.fits(each.payload) && (may_be_commands || each.type != EntryType::normal);
   };

@@ -67,9 +67,8 @@ class Driver final : public DriverState,
   // calls.
 
   void propose(Bytes command, ProposeHandler handler, const ProposalTerms& terms = {});
-  void read_index(ReadHandler handler, detail::CallPtr call = {}) override;
-  /// As read_index(), for a caller that reads only membership(). A witness has that too.
-  void read_membership(ReadHandler handler, detail::CallPtr call = {});
+  void read_index(ReadHandler handler, detail::CallPtr call = {});
+  void read_membership(ReadHandler handler) override;
   /// Answered with the applied index once it has reached `index`. Errors: timed_out · overloaded ·
   /// stopped.
   void wait_applied(Index index,
@@ -229,6 +228,7 @@ class Driver final : public DriverState,
 
   // driver.cpp
   void mark_unsound() override;
+  void add_read(ReadHandler handler, detail::CallPtr call, Reads::Subject subject);
   void mark_sound() override { is_sound_ = true; }
   void on_settings_changed() override { payload_limits_.review(); }
   /// If the peer is started again before the next tick, its next report hides the failure. (C2)

@@ -29,7 +29,8 @@ class FailurePort : public base::Interface {
 /// For the parts whose requests take several steps. Owner: driver.
 class RequestPort : public base::Interface {
  public:
-  virtual void read_index(ReadHandler handler, detail::CallPtr call = {}) = 0;
+  /// A linearizable read for a caller that reads only the membership. A witness has that too.
+  virtual void read_membership(ReadHandler handler) = 0;
   /// Hands leadership to `target`, or to the voter that is furthest. Answers: ok; not_leader;
   /// transfer_aborted after an election timeout; peer_not_found.
   virtual void transfer_leadership(std::optional<NodeId> target, TransferHandler handler) = 0;

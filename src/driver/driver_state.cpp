@@ -22,7 +22,6 @@ EntryId DriverState::last_entry() const {
 std::optional<Errc> DriverState::refusal() const {
   if (!life_.takes_requests()) return Errc::stopped;
   if (is_log_full()) return Errc::out_of_space;
-  if (is_short_of_memory_) return Errc::overloaded;
   return std::nullopt;
 }
 

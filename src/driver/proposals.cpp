@@ -26,13 +26,15 @@ std::size_t size_of(const Proposal& proposal) {
 
 void Proposals::add(Proposal proposal, ProposeHandler handler, const ProposalTerms& terms) {
   const std::size_t bytes = proposal.payload.size() + kMemoryBytes;
-  if (pending_ > 0 && pending_bytes_ + bytes > limits_.pending_bytes) {
+  const bool is_command = proposal.type == EntryType::normal;
+  const std::size_t taken = is_command ? command_bytes_ : pending_bytes_ - command_bytes_;
+  if (taken > 0 && taken + bytes > limits_.pending_bytes) {
     refuse(std::move(handler), Errc::overloaded);
     return;
   }
   ++pending_;
   pending_bytes_ += bytes;
-  const bool is_command = proposal.type == EntryType::normal;
+  if (is_command) command_bytes_ += bytes;
   enqueue({std::move(proposal),
            {std::move(handler),
             bytes,
@@ -137,6 +139,7 @@ void Proposals::answer(Waiter& waiter, error_code code, Proposed proposed) {
   if (!waiter.handler) return;
   --pending_;
   pending_bytes_ -= waiter.bytes;
+  if (waiter.is_command) command_bytes_ -= waiter.bytes;
   if (waiter.is_placed) placed_bytes_ -= waiter.bytes;
   if (waiter.bars_others) is_barred_ = false;
   if (code) ++failed_;

@@ -64,7 +64,8 @@ class Proposals {
 
   explicit Proposals(Limits limits) : limits_(limits) {}
 
-  /// Takes a proposal. Answers with `overloaded` at once if too many wait.
+  /// Takes a proposal. Answers with `overloaded` at once if too many wait. Commands count apart
+  /// from the rest, so that a group can change its members under overload.
   void add(Proposal proposal, ProposeHandler handler, const ProposalTerms& terms = {});
   /// Proposals above the group's level wait outside the queue.
   void set_level(std::uint32_t level);
@@ -165,7 +166,8 @@ class Proposals {
   std::size_t pending_ = 0;
   std::size_t failed_ = 0;
   std::size_t pending_bytes_ = 0;
-  std::size_t placed_bytes_ = 0;  // the part of those that has its place in the log
+  std::size_t command_bytes_ = 0;  // the part of those that are commands
+  std::size_t placed_bytes_ = 0;   // the part of those that has its place in the log
   std::list<Queued> queue_;
   std::list<Queued> above_level_;
   std::uint32_t level_ = 0;

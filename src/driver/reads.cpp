@@ -6,13 +6,15 @@
 
 namespace raftkit::driver {
 
-void Reads::add(ReadHandler handler, detail::CallPtr call) {
-  if (pending_ >= limits_.pending) {
+void Reads::add(ReadHandler handler, detail::CallPtr call, Subject subject) {
+  const bool is_of_state = subject == Subject::state;
+  if ((is_of_state ? pending_of_state_ : pending_ - pending_of_state_) >= limits_.pending) {
     refuse(std::move(handler), Errc::overloaded);
     return;
   }
   ++pending_;
-  queue_.push_back({std::move(handler), now_ + limits_.timeout_ticks, std::move(call)});
+  if (is_of_state) ++pending_of_state_;
+  queue_.push_back({std::move(handler), now_ + limits_.timeout_ticks, std::move(call), subject});
 }
 
 void Reads::refuse(ReadHandler handler, error_code code) {
@@ -22,6 +24,7 @@ void Reads::refuse(ReadHandler handler, error_code code) {
 
 void Reads::answer(Waiter& waiter, error_code code, Index index) {
   --pending_;
+  if (waiter.subject == Subject::state) --pending_of_state_;
   if (code) ++failed_;
   waiter.handler(code, index);
 }

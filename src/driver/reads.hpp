@@ -25,6 +25,8 @@ using ReadHandler = base::UniqueFunction<void(error_code, Index)>;
 /// Owner: driver.
 class Reads {
  public:
+  enum class Subject : std::uint8_t { state, membership };
+
   struct Limits {
     std::size_t pending = 0;
     std::uint32_t timeout_ticks = 0;
@@ -36,8 +38,9 @@ class Reads {
 
   explicit Reads(Limits limits) : limits_(limits), next_read_(limits.first) {}
 
-  /// Answers with `overloaded` at once if too many wait.
-  void add(ReadHandler handler, detail::CallPtr call = {});
+  /// Answers with `overloaded` at once if too many wait. Each subject counts apart, so that a group
+  /// can change its members under overload.
+  void add(ReadHandler handler, detail::CallPtr call = {}, Subject subject = Subject::state);
   /// Answers one that is not even taken.
   void refuse(ReadHandler handler, error_code code);
   /// Starts a round for those that wait, unless enough rounds are under way.
@@ -59,6 +62,7 @@ class Reads {
     ReadHandler handler;
     std::uint64_t deadline = 0;
     detail::CallPtr call;
+    Subject subject = Subject::state;
   };
   struct Round {
     std::uint64_t started = 0;
@@ -73,6 +77,7 @@ class Reads {
   std::uint64_t now_ = 0;
   ReadId next_read_;
   std::size_t pending_ = 0;
+  std::size_t pending_of_state_ = 0;
   std::size_t failed_ = 0;
   std::list<Waiter> queue_;
   std::map<ReadId, Round> rounds_;

@@ -20,8 +20,8 @@ template <class Next>
 void MembershipRequests::when_up_to_date(ProposeHandler handler, Next next) {
   if (const auto refused = state_.refusal_of_callers())
     return proposals_.refuse(std::move(handler), *refused);
-  requests_.read_index([this, handler = std::move(handler), next = std::move(next)](
-                           error_code code, Index index) mutable {
+  requests_.read_membership([this, handler = std::move(handler), next = std::move(next)](
+                                error_code code, Index index) mutable {
     if (code == Errc::timed_out) code = Errc::proposal_dropped;
     if (code) return proposals_.refuse(std::move(handler), code);
     next(std::move(handler), index);

@@ -84,7 +84,7 @@ void ReplicaMoves::fail_all() {
 void ReplicaMoves::begin_step(Move& move) {
   if (move.is_given_up()) return finish(move, Errc::commit_unknown);
   move.is_busy = true;
-  requests_.read_index(
+  requests_.read_membership(
       [this, &move](error_code code, Index) { code ? end_step(move, code) : take_step(move); });
 }
 

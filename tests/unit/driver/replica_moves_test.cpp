@@ -19,6 +19,7 @@ constexpr int kPatienceTicks = 200;  // well over the request timeout
 struct Setup {
   bool promotes_learners = false;
   bool has_witness = false;  ///< member 3
+  bool has_small_queues = false;
 };
 
 std::vector<std::string> urls_of(std::uint64_t host) {
@@ -42,6 +43,9 @@ struct Group : DriverGroup {
                          [setup](driver::DriverOptions& options) {
                            options.promote_learners = setup.promotes_learners;
                            options.raft.pre_vote = options.raft.check_quorum = true;
+                           if (!setup.has_small_queues) return;
+                           options.max_pending_bytes = 1'000;
+                           options.max_pending_reads = 2;
                          },
                      .joining = {4, 5},
                      .founders = three_founders(setup)}) {
@@ -113,6 +117,34 @@ TEST_CASE("A move replaces its source when the target has caught up, however lon
   CHECK_FALSE(group.outcome(moved));
   CHECK(group.voters() == Ids{1, 2, 4});
   CHECK_FALSE(group.outcome(group.move({.from = 3, .to = 4})));
+}
+
+TEST_CASE("Callers who fill every queue do not keep a replica from moving", "[driver][moves]") {
+  enum class Full : std::uint8_t { proposals, reads, memory };
+  const Full full = GENERATE(Full::proposals, Full::reads, Full::memory);
+  Group group({.has_small_queues = true});
+  group.alter(MemberOperation::make_learner, 4);
+  group.node(1).set_short_of_memory(full == Full::memory);
+
+  group.hold(1, Port::network);
+  const auto last = std::make_shared<error_code>();
+  const auto note = [last](error_code code, const auto&) { *last = code; };
+  for (int each = 0; each < 10; ++each) {
+    full == Full::reads ? group.node(1).read_index(note)
+                        : group.node(1).propose(Bytes::copy_of("c"), note);
+  }
+  REQUIRE(*last == Errc::overloaded);
+
+  const auto added = group.change(1, MemberOperation::make_learner, 5);
+  const auto moved = group.move({.from = 3, .to = 4});
+  const auto failures = group.metrics().counters[CounterMetric::reads_failed];
+  group.tick(1);
+  CHECK(group.metrics().counters[CounterMetric::reads_failed] == failures);
+  group.resume(1, Port::network);
+
+  CHECK_FALSE(group.outcome(added));
+  CHECK_FALSE(group.outcome(moved));
+  CHECK(group.voters() == Ids{1, 2, 4});
 }
 
 TEST_CASE("A member that moves away need not see the end of the joint phase", "[driver][moves]") {
