@@ -224,7 +224,7 @@ VirtualHost& VirtualHost::start() {
   };
   const std::shared_ptr<LogStorage> borrowed(std::shared_ptr<void>(), &files_->log());
   auto engine = std::make_shared<runtime::Engine>(
-      run_->system.executor(),
+      testing::executor_of(run_->shared),
       std::move(engine_options),
       runtime::EngineParts{borrowed, transport, log, nullptr, &run_->shared});
   run_->manager = std::make_shared<runtime::GroupManager>(

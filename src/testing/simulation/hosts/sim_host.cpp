@@ -136,7 +136,7 @@ void SimHost::make_engine(runtime::EngineOptions options) {
   const auto sink =
       world_.options.placed ? std::make_shared<SimLogSink>(world_.options.trace, id_) : nullptr;
   run_->engine = std::make_shared<runtime::Engine>(
-      run_->system.executor(),
+      executor_of(run_->system),
       std::move(options),
       runtime::EngineParts{borrowed, transport, sink, run_->metrics, &run_->system, this});
 }
@@ -203,7 +203,7 @@ void SimHost::stop() {
       crash(SimNetwork::Farewell::close);
     });
   };
-  run_->manager->stop({end, run_->system.executor()});
+  run_->manager->stop({end, executor_of(run_->system)});
 }
 
 void SimHost::crash(SimNetwork::Farewell farewell) {

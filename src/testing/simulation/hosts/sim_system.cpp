@@ -10,7 +10,7 @@ namespace {
 struct SimExecutor {
   using Never = boost::asio::execution::blocking_t::never_t;
 
-  SimSystem* system;
+  runtime::SimulatedSystem* system;
 
   friend bool operator==(const SimExecutor&, const SimExecutor&) = default;
 
@@ -32,8 +32,8 @@ struct SimExecutor {
 
 }  // namespace
 
-boost::asio::any_io_executor SimSystem::executor() {
-  return SimExecutor{this};
+boost::asio::any_io_executor executor_of(runtime::SimulatedSystem& system) {
+  return SimExecutor{&system};
 }
 
 void SimSystem::post(SimAction handler) {

@@ -60,8 +60,6 @@ class SimSystem final : public runtime::SimulatedSystem {
   void clear();
 
   [[nodiscard]] bool is_busy(Task task) const;
-  /// Its handlers run in the event loop. It must not be used after this object.
-  [[nodiscard]] boost::asio::any_io_executor executor();
   [[nodiscard]] SimProcess& process() { return process_; }
 
  private:
@@ -82,5 +80,8 @@ class SimSystem final : public runtime::SimulatedSystem {
   std::map<std::uint64_t, Job> jobs_;
   std::uint64_t next_job_ = 0;
 };
+
+/// Its handlers run in the system's event loop. It must not be used after the system.
+[[nodiscard]] boost::asio::any_io_executor executor_of(runtime::SimulatedSystem& system);
 
 }  // namespace raftkit::testing
