@@ -7,6 +7,7 @@ cluster must become whole without a command. At the end all disks are full at on
 Exit status: 0 if all checks hold, 1 if not, 77 without root, namespaces or loop devices.
 """
 import argparse
+import json
 import os
 import pathlib
 import subprocess
@@ -57,9 +58,14 @@ class Trial:
     def make_room(self, hosts: list[int]) -> None:
         for host in hosts:
             (self.disk(host) / "ballast").unlink()
-        wanted = f"All is well with {len(self.cluster.processes)} hosts"
-        wait_until("all is well", lambda: self.cluster.check_processes() or self.ctl(0, "status").stdout.startswith(wanted),
-                   demo.STEP_SECONDS)
+        wait_until("all is well", self.is_well, demo.STEP_SECONDS)
+
+    def is_well(self) -> bool:
+        """The test kills each founder three times, which rightly leaves a warning."""
+        self.cluster.check_processes()
+        status = json.loads(self.ctl(0, "status", "--json").stdout or "{}")
+        return (len(status.get("hosts", [])) == len(self.cluster.processes)
+                and all(problem["code"] == "unclean_starts" for problem in status["details"]))
 
     def during_flush(self, host: int) -> None:
         self.fill_at(host, "flush")
@@ -74,6 +80,8 @@ class Trial:
         self.fill_at(host, "installation", lambda: self.cluster.start(host))
 
     def during_backup(self, host: int) -> None:
+        """Only leaders capture their states, and a host that has just restarted may lead no group."""
+        self.must(host, "move-leader", f"host{host}", "--group=0")
         self.fill_at(host, "capture", lambda: self.must(host, "backup", f"{self.cluster.directory}/backup{host}"))
 
     def before_start(self, host: int) -> None:
