@@ -1,5 +1,5 @@
 # How raftkit finds the libraries that it uses. The build includes this file, and so does the installed package.
-cmake_policy(VERSION 3.19...3.25)
+cmake_policy(VERSION 3.19...4.4)
 
 # raftkit_find(<library>)
 # Looks for Threads, Boost, OpenSSL, nlohmann_json, leveldb, spdlog, yaml-cpp, prometheus-cpp or RocksDB, and never fails. A target

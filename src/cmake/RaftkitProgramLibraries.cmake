@@ -44,4 +44,7 @@ endif()
 if(RAFTKIT_BUILD_TESTS AND RAFTKIT_BUILD_EXAMPLES)
   find_package(gRPC CONFIG QUIET)  # pkg-config takes 15 s for Abseil's many modules
   raftkit_note_library(gRPC gRPC::grpc++ "libgrpc++-dev;protobuf-compiler-grpc")
+  if(raftkit_has_gRPC)  # Debian 12's Abseil includes <ciso646>, which has a #warning in g++ 16.
+    target_compile_options(gRPC::grpc++ INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-cpp>)
+  endif()
 endif()

@@ -88,8 +88,9 @@ void Hub::share_room() {
   has_shortage_ = false;
   for_each_replica([&](Replica& replica) {
     const bool is_list = replica.group() == kHostListGroup;
-    const bool is_short = has_reserve_ && !is_list && replica.hosted()->needs_full_voter();
-    const bool uses_reserve = has_reserve_ && full && (is_list || is_short);
+    HostedReplica* const hosted = has_reserve_ ? replica.hosted() : nullptr;
+    const bool is_short = hosted != nullptr && !is_list && hosted->needs_full_voter();
+    const bool uses_reserve = hosted != nullptr && full && (is_list || is_short);
     if (uses_reserve) users.insert(replica.group());
     has_shortage_ = has_shortage_ || is_short;
     const Shortage where = full ? Shortage::here : Shortage::elsewhere;
@@ -97,7 +98,7 @@ void Hub::share_room() {
     if (replica.driver().shortage() != shortage) replica.input().set_shortage(shortage);
     if (replica.driver().is_log_full() == (full && !uses_reserve)) return;
     full && !uses_reserve ? replica.input().log_is_full(*full) : replica.input().log_has_room();
-    if (uses_reserve) replica.hosted()->sleep().catch_up();
+    if (uses_reserve) hosted->sleep().catch_up();
   });
   if (users != reserve_users_) context_.ports.use_reserve(reserve_users_ = std::move(users));
 }

@@ -53,7 +53,7 @@ class Raftkit(ConanFile):
         self.requires("nlohmann_json/[>=3.11 <4]", visible=False)
 
     def build_requirements(self) -> None:
-        self.tool_requires("cmake/[>=3.22]")
+        self.tool_requires("cmake/[>=3.25]")
 
     def validate(self) -> None:
         check_min_cppstd(self, 20)
