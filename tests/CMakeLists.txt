@@ -196,9 +196,12 @@ if(NOT RAFTKIT_SANITIZE)  # who uses the package would have to sanitize, too
     package_test(outside_${program} consumer/released.sh ${program} {shared}/released/programs/${program})
   endforeach()
   if(RAFTKIT_BUILD_EXAMPLES)
-    package_test(debian packages/check.sh)
-    raftkit_test(package/on_bare_debian TIMEOUT 3600 NEEDS ${installed}
-      COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/packages/try.py ${PROJECT_BINARY_DIR})
+    raftkit_test(package/debian TIMEOUT 3600
+      COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages/check.sh ${CMAKE_CURRENT_BINARY_DIR}/debian.data)
+    raftkit_test(package/on_bare_debian TIMEOUT 3600
+      COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/packages/try.py ${PROJECT_SOURCE_DIR}/build/debian/packages)
+    set_tests_properties(package/debian PROPERTIES FIXTURES_SETUP debian_packages COST 3000)
+    set_tests_properties(package/on_bare_debian PROPERTIES FIXTURES_REQUIRED debian_packages)
     add_subdirectory(containers)
   endif()
 endif()

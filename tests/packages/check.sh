@@ -1,18 +1,27 @@
 #!/usr/bin/env bash
-# Makes the Debian packages of a build, and checks what they hold and what they depend on.
-# usage: check.sh BUILD-DIRECTORY SCRATCH-DIRECTORY
+# Builds the Debian packages as the manual says, and checks what they hold and what they depend on.
+# usage: check.sh SCRATCH-DIRECTORY
 set -euo pipefail
-build=$(realpath "$1")
-rm -rf "$2" && mkdir -p "$2"
-scratch=$(realpath "$2")
+rm -rf "$1" && mkdir -p "$1"
+scratch=$(realpath "$1")
 root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
+packages=$root/build/debian/packages
 
-(cd "$build" && cpack -B "$scratch") >"$scratch/log" 2>&1 || {
+rm -rf "$packages"
+cd "$root"
+CMAKE_BUILD_PARALLEL_LEVEL=$(nproc) cmake --workflow --preset debian
+library=("$packages"/libraftkit-dev_*.deb)
+server=("$packages"/kvstore_*.deb)
+tools=("$packages"/raftkit-tools_*.deb)
+
+printf '%s\n' '#!/bin/sh' "echo $scratch/other-g++" >"$scratch/other-g++"
+chmod +x "$scratch/other-g++"
+if cpack --preset debian -B "$scratch" -D "CPACK_RAFTKIT_COMPILER=$scratch/other-g++" >"$scratch/log" 2>&1 ||
+  ! tr -s '\n ' ' ' <"$scratch/log" | grep --quiet 'which no Debian package provides'; then
   cat "$scratch/log"
+  echo "cpack does not refuse a compiler whose libstdc++ is in no package"
   exit 1
-}
-library=("$scratch"/libraftkit-dev_*.deb)
-server=("$scratch"/kvstore_*.deb)
+fi
 
 # compare WHAT: standard input is what is wanted.
 compare() {
@@ -40,10 +49,10 @@ END
 dpkg-deb --info "${server[0]}" conffiles >"$scratch/found"
 compare "files that an operator edits" <<</etc/default/kvstore
 
-files_of "$scratch"/raftkit-tools_*.deb >"$scratch/found"
+files_of "${tools[0]}" >"$scratch/found"
 printf './usr/%s\n' bin/raftkit-{ctl,inspect} share/{bash-completion/completions/raftkit-ctl,doc/raftkit-tools/copyright} \
   share/man/man1/raftkit-{ctl,inspect}.1.gz | compare "files of the tools"
-if dpkg-deb --field "$scratch"/raftkit-tools_*.deb Depends | grep -e -dev; then
+if dpkg-deb --field "${tools[0]}" Depends | grep -e -dev; then
   echo "the tools need a development package"
   exit 1
 fi
@@ -54,7 +63,6 @@ printf './usr/share/doc/libraftkit-dev/api/%s.html\n' classraftkit_1_1Node index
 # Headers and manual as in the sources, and an archive for each layer.
 files_of "${library[0]}" | grep -v '/cmake/\|/api/' >"$scratch/found"
 {
-  cd "$root"
   find include/raftkit -type f -printf './usr/%p\n'
   grep -rhoP --include=CMakeLists.txt '^raftkit_layer\(\K\w+' src | sed 's|.*|./usr/lib/libraftkit_&.a|'
   printf './usr/lib/pkgconfig/%s.pc\n' raftkit raftkit-core raftkit-node raftkit-rocksdb raftkit-testing
@@ -86,7 +94,7 @@ objdump --private-headers "$scratch"/files/usr/bin/* | awk '$1 == "NEEDED" { pri
     }
   done
 # The archives are without debug information, which is most of them.
-if objdump --section-headers "$scratch"/_CPack_Packages/*/DEB/*/raftkit_library/usr/lib/libraftkit_core.a | grep debug_info; then
+if objdump --section-headers "$packages"/_CPack_Packages/*/DEB/*/raftkit_library/usr/lib/libraftkit_core.a | grep debug_info; then
   echo "the archives have debug information"
   exit 1
 fi

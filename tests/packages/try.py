@@ -112,11 +112,10 @@ def inside(options):
     return 0
 
 
-def make_packages(build, folder):
+def make_packages(built, folder):
     """Those of the build, and one of the server that is newer."""
-    subprocess.run(["cpack", "-B", folder], cwd=build, check=True, stdout=subprocess.DEVNULL,
-                   stderr=subprocess.DEVNULL)
-    shutil.rmtree(folder / "_CPack_Packages")
+    for package in pathlib.Path(built).glob("*.deb"):
+        shutil.copy(package, folder)
     (folder / "newer").mkdir()
     server = next(folder.glob("kvstore_*.deb"))
     with tempfile.TemporaryDirectory() as unpacked:
@@ -152,7 +151,7 @@ def fetch_debian(packages):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("build", nargs="?", default="build/release", help="its build directory")
+    parser.add_argument("built", nargs="?", default="build/debian/packages", help="the directory of the packages")
     parser.add_argument("--directory", help=argparse.SUPPRESS)  # given by the test to itself, as --cgroup is
     parser.add_argument("--cgroup", help=argparse.SUPPRESS)
     options = parser.parse_args()
@@ -170,7 +169,7 @@ def main():
         checkout = pathlib.Path(directory, "checkout")
         packages = checkout / "packages"
         packages.mkdir(parents=True)
-        make_packages(options.build, packages)
+        make_packages(options.built, packages)
         fetch_debian(packages)
         for name in subprocess.run(["git", "ls-files", "--cached", "--others", "--exclude-standard"], cwd=ROOT, check=True,
                                    capture_output=True, text=True).stdout.splitlines():
