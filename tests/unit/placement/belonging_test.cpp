@@ -30,7 +30,7 @@ TEST_CASE("A new host with an http URL joins only while some listed host has one
 TEST_CASE("A list decides whose data a directory holds") {
   constexpr NodeId host{1};
   constexpr std::uint64_t own = 10;
-  constexpr std::uint64_t other = 11;
+  static constexpr std::uint64_t other = 11;  // Otherwise g++ 16 takes it for unused.
   constexpr std::uint64_t origin = 7;
   struct Case {
     const char* name;
