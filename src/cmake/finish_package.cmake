@@ -1,12 +1,12 @@
 # CPack runs this between the installation and the packages: what Debian expects of files.
 cmake_policy(SET CMP0009 NEW)  # GLOB_RECURSE does not follow the link that is made below
 # Programs from another compiler need its libstdc++. The packages would install, and their programs would not start.
-execute_process(COMMAND ${CPACK_RAFTKIT_COMPILER} -print-file-name=libstdc++.so OUTPUT_VARIABLE runtime OUTPUT_STRIP_TRAILING_WHITESPACE)
+execute_process(COMMAND ${CPACK_RAFTKIT_COMPILER} -print-libgcc-file-name OUTPUT_VARIABLE runtime OUTPUT_STRIP_TRAILING_WHITESPACE)
 file(REAL_PATH ${runtime} runtime)
 execute_process(COMMAND dpkg-query --search ${runtime} RESULT_VARIABLE is_foreign OUTPUT_QUIET ERROR_QUIET)
 if(is_foreign)
-  message(FATAL_ERROR "${CPACK_RAFTKIT_COMPILER} links programs to ${runtime}, which no Debian package provides. "
-                      "Build the packages with Debian's compiler: cmake --workflow --preset debian")
+  message(FATAL_ERROR "${CPACK_RAFTKIT_COMPILER} is not Debian's compiler, so its programs may not start on Debian. "
+                      "Build the packages with: cmake --workflow --preset debian")
 endif()
 
 set(root ${CPACK_TEMPORARY_INSTALL_DIRECTORY})

@@ -17,9 +17,9 @@ tools=("$packages"/raftkit-tools_*.deb)
 printf '%s\n' '#!/bin/sh' "echo $scratch/other-g++" >"$scratch/other-g++"
 chmod +x "$scratch/other-g++"
 if cpack --preset debian -B "$scratch" -D "CPACK_RAFTKIT_COMPILER=$scratch/other-g++" >"$scratch/log" 2>&1 ||
-  ! tr -s '\n ' ' ' <"$scratch/log" | grep --quiet 'which no Debian package provides'; then
+  ! tr -s '\n ' ' ' <"$scratch/log" | grep --quiet "is not Debian's compiler"; then
   cat "$scratch/log"
-  echo "cpack does not refuse a compiler whose libstdc++ is in no package"
+  echo "cpack does not refuse a compiler that is in no package"
   exit 1
 fi
 

@@ -47,9 +47,7 @@ class Host:
         self.cgroup.mkdir()
 
     def _mounts(self):
-        """The programs under test may need the libstdc++ of a compiler in /opt, which the loader's cache names."""
-        compiler = ["--bind-ro=/opt", "--bind-ro=/etc/ld.so.cache"] if self.usr == pathlib.Path("/usr") else []
-        return [f"--bind-ro={self.usr}:/usr", f"--bind={self.directory}/local:/usr/local", *compiler]
+        return [f"--bind-ro={self.usr}:/usr", f"--bind={self.directory}/local:/usr/local"]
 
     def _connect(self):
         inside = ["ip", "-n", self.name]
