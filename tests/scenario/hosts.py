@@ -88,10 +88,8 @@ def check_packages(program, text):
         there |= new
         new = set().union(*(needs.get(package, set()) for package in new)) - there
     linked = subprocess.run(["ldd", program], capture_output=True, text=True, check=True).stdout
-    for library in re.findall(r" => (/\S+)", linked):
-        # /lib is /usr/lib, and a package may list either; what it does not find is an error.
-        found = subprocess.run(["dpkg-query", "--search", library, f"/usr{library}"], capture_output=True, text=True,
-                               check=False).stdout
+    for library in re.findall(r"(\S+) => /", linked):
+        found = subprocess.run(["dpkg-query", "--search", f"*/{library}"], capture_output=True, text=True, check=False).stdout
         if not {line.split(":")[0] for line in found.splitlines()} & there:
             raise Failed(f"{PAGE} names no package that brings {library}")
 
