@@ -276,7 +276,7 @@ TEST_CASE("Only a majority suspends a replica, and only a command repairs it", "
 TEST_CASE("A dispute pauses a repair until it ends, or a command names the source",
           "[driver][repair]") {
   Follower member;
-  member.damage(GENERATE(kKeepServing, UntilRepaired::stop_serving));
+  member.damage(GENERATE(UntilRepaired::keep_serving, UntilRepaired::stop_serving));
   member.dispute();
   CHECK(member.asks().empty());
   CHECK(member.reported(Kind::suspended) == member.suspensions);
