@@ -345,7 +345,11 @@ TEST_CASE("A lone founder serves nothing while a cluster with another ID calls i
   Service& caller = cluster.start(1, other);
   must(caller.start_replica(GroupId{1}, {caller.founding_hosts()}));
 
-  wait_until([&] { return error_of(cluster[0].query({})) == Errc::store_mismatch; });
+  // A query that the founder has admitted just before the other's call waits for its timeout.
+  wait_until([&] {
+    return error_of(cluster[0].query({}, {.timeout = std::chrono::seconds(1)})) ==
+           Errc::store_mismatch;
+  });
 }
 
 TEST_CASE("A founder that has guessed the wrong cluster stops, and joins at its next start",
