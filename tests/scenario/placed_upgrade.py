@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Upgrades a placed cluster by the commands of upgrade.md, while the callers of placed_faults.py keep calling and have their history checked.
 
-The previous release is upgraded one host at a time, and rolled back. Both are repeated with a kill in place of SIGTERM, and one host
-returns to the old binary after a failed start of the new one. For an earlier release all hosts stop. All hosts must end with one origin.
-Founders lose their directories in a mixed cluster and at the end, and must get their shares again.
+The previous release is upgraded one host at a time, and rolled back. Both are repeated with a kill in place of SIGTERM, after which
+a rollback runs the new binary once more. One host returns to the old binary after a failed start of the new one. For an earlier release
+all hosts stop. All hosts must end with one origin. Founders lose their directories in a mixed cluster and at the end, and must get their
+shares again.
 
 Exit status: 0 if all checks hold, 1 if not, 77 without root, namespaces or loop devices, or if this clone lacks the commit.
 """
@@ -62,7 +63,19 @@ class Upgrade:
         process.send_signal(how)
         process.wait(demo.STEP_SECONDS)
 
-    def roll(self, program: str, how: signal.Signals) -> None:
+    def close_in_good_order(self, host: int, newer: str) -> None:
+        """The old binary may refuse a database that the new one has left open. An operator who has tried it needs the way back too."""
+        older = self.cluster.program
+        self.load.await_answers([host])
+        self.stop(host, signal.SIGTERM)
+        self.cluster.program = newer
+        self.cluster.start(host)
+        self.shell(host, STEPS["after each host"])
+        self.stop(host, signal.SIGTERM)
+        self.cluster.program = older
+        self.cluster.start(host)
+
+    def roll(self, program: str, how: signal.Signals, closed_by: str | None = None) -> None:
         print(f"restarting the hosts as {program} with {how.name}, after {self.load.answered.total()} answers", flush=True)
         self.shell(0, STEPS["before the first host"])
         self.cluster.program = program
@@ -71,6 +84,8 @@ class Upgrade:
             self.stop(host, how)
             self.load.await_answers([other for other in HOSTS if other != host])
             self.cluster.start(host)
+            if closed_by:
+                self.close_in_good_order(host, closed_by)
             self.shell(host, STEPS["after each host"])
         self.shell(0, STEPS["after the last host"])
         self.settle()
@@ -139,9 +154,10 @@ def run(cluster: placed_faults.WordMachines, older: str, is_previous: bool, seed
         origin = upgrade.await_origin()
         upgrade.return_after_a_failed_start(2, newer)
         upgrade.lose_volumes_half_way(newer, older)
-        for how in (signal.SIGTERM, signal.SIGKILL):
-            upgrade.roll(newer, how)
-            upgrade.roll(older, how)
+        upgrade.roll(newer, signal.SIGTERM)
+        upgrade.roll(older, signal.SIGTERM)
+        upgrade.roll(newer, signal.SIGKILL)
+        upgrade.roll(older, signal.SIGKILL, closed_by=newer)
         upgrade.roll(newer, signal.SIGTERM)
     else:
         upgrade.stop_all(newer)
