@@ -128,6 +128,8 @@ InboundRequest::Reply Inbound::upgrade(const HttpRequest& request, const Stream&
     return {refusal(welcome.error(), context_->identity, context_->versions()), {}};
   }
   refused_.erase(hello->from);
+  const InboundRequest::Caller caller{hello->from, hello->kind};
+  close_pending(caller);
   if (hello->kind == StreamKind::snapshot) {
     const auto seed = seed_of(*hello, *welcome);
     const Sender peer{hello->from, hello->store};
@@ -137,13 +139,27 @@ InboundRequest::Reply Inbound::upgrade(const HttpRequest& request, const Stream&
               auto detached =
                   detach(std::move(connection), std::move(received), seed, peer.store, version);
               if (detached) transfers_.receive(peer.node, *std::move(detached));
-            }};
+            },
+            caller};
   }
   return {to_response(*welcome),
           [this, hello = *hello, welcome = *welcome](Stream connection,
                                                      const std::vector<std::byte>& received) {
             open_stream(std::move(connection), received, hello, welcome);
-          }};
+          },
+          caller};
+}
+
+/// On several threads, the writes of two welcomes can complete in either order. The older
+/// connection must not be taken over last, because it would then replace the newer one.
+void Inbound::close_pending(const InboundRequest::Caller& caller) {
+  const auto older = std::find_if(pending_.begin(), pending_.end(), [&](const auto& request) {
+    return request->welcomed() == caller;
+  });
+  if (older == pending_.end()) return;
+  (*older)->close();
+  pending_.erase(older);
+  if (caller.second == StreamKind::messages) lost(caller.first);
 }
 
 std::optional<std::vector<std::string>> Inbound::known_urls(NodeId node) const {

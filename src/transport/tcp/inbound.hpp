@@ -59,6 +59,7 @@ class Inbound {
   void on_no_request(const std::string& remote, const Error& error);
   InboundRequest::Reply decide(const HttpRequest& request, const Stream& stream);
   InboundRequest::Reply upgrade(const HttpRequest& request, const Stream& stream);
+  void close_pending(const InboundRequest::Caller& caller);
   [[nodiscard]] Result<Welcome> admit(const Hello& hello, const Stream& stream);
   /// Returns the peer URLs that this node knows `node` by, or nothing for a stranger.
   [[nodiscard]] std::optional<std::vector<std::string>> known_urls(NodeId node) const;

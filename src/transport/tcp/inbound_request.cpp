@@ -65,6 +65,7 @@ void InboundRequest::on_bytes(std::size_t count) {
   // The answer to HEAD is that to GET without its body.
   if ((*request)->method == "HEAD") response_.resize(response_.size() - reply.response.body.size());
   take_over_ = std::move(reply.take_over);
+  welcomed_ = reply.welcomed;
   write_response();
 }
 

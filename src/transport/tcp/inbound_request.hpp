@@ -4,9 +4,12 @@
 #include <array>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "transport/http/handshake.hpp"
 #include "transport/http/http.hpp"
 #include "transport/tcp/tcp_context.hpp"
 
@@ -15,12 +18,15 @@ namespace raftkit::transport {
 /// Reads one HTTP request, asks what to do with it, and writes the answer. Owner: the executor.
 class InboundRequest : public std::enable_shared_from_this<InboundRequest> {
  public:
+  /// A peer has one connection of each kind at a time.
+  using Caller = std::pair<NodeId, StreamKind>;
   /// What becomes of the connection.
   struct Reply {
     HttpResponse response;
     /// Takes the connection over once the response is written, with the bytes that came behind the
     /// request; empty: the connection is closed.
     std::function<void(Stream, std::vector<std::byte>)> take_over;
+    std::optional<Caller> welcomed = {};
   };
   struct Callbacks {
     std::function<Reply(const HttpRequest&, const Stream&)> decide;
@@ -34,6 +40,8 @@ class InboundRequest : public std::enable_shared_from_this<InboundRequest> {
 
   void start(Callbacks callbacks);
   void close();
+  /// The peer that the response welcomes. It may have read the response already.
+  [[nodiscard]] const std::optional<Caller>& welcomed() const { return welcomed_; }
 
  private:
   void encrypt();
@@ -54,6 +62,7 @@ class InboundRequest : public std::enable_shared_from_this<InboundRequest> {
   std::array<std::byte, 4096> buffer_{};
   std::string response_;
   std::function<void(Stream, std::vector<std::byte>)> take_over_;
+  std::optional<Caller> welcomed_;
 };
 
 }  // namespace raftkit::transport
