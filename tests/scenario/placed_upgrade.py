@@ -31,7 +31,8 @@ STEPS = pages.blocks("docs/operating/upgrade.md")
 class Upgrade:
     def __init__(self, cluster: placed_faults.WordMachines, seed: int) -> None:
         self.cluster = cluster
-        self.tools = pathlib.Path(cluster.program).parent
+        self.newer = cluster.program
+        self.tools = pathlib.Path(self.newer).parent
         self.load = placed_faults.Load(cluster, seed)
 
     def data(self, host: int) -> str:
@@ -63,19 +64,24 @@ class Upgrade:
         process.send_signal(how)
         process.wait(demo.STEP_SECONDS)
 
-    def close_in_good_order(self, host: int, newer: str) -> None:
+    def close_in_good_order(self, host: int) -> None:
         """The old binary may refuse a database that the new one has left open. An operator who has tried it needs the way back too."""
         older = self.cluster.program
         self.load.await_answers([host])
         self.stop(host, signal.SIGTERM)
-        self.cluster.program = newer
+        self.cluster.program = self.newer
         self.cluster.start(host)
         self.shell(host, STEPS["after each host"])
         self.stop(host, signal.SIGTERM)
         self.cluster.program = older
         self.cluster.start(host)
 
-    def roll(self, program: str, how: signal.Signals, closed_by: str | None = None) -> None:
+    def await_older(self, host: int) -> None:
+        """On a host of 0.7.0, `wait` does not end while the pause holds up a move."""
+        self.shell(host, f"""mkfifo lines; {STEPS["after each host"].strip()} >lines 2>&1 &
+                             if grep -q "moves under way" lines; then kill $! || true; else wait $!; fi""")
+
+    def roll(self, program: str, how: signal.Signals) -> None:
         print(f"restarting the hosts as {program} with {how.name}, after {self.load.answered.total()} answers", flush=True)
         self.shell(0, STEPS["before the first host"])
         self.cluster.program = program
@@ -84,9 +90,12 @@ class Upgrade:
             self.stop(host, how)
             self.load.await_answers([other for other in HOSTS if other != host])
             self.cluster.start(host)
-            if closed_by:
-                self.close_in_good_order(host, closed_by)
-            self.shell(host, STEPS["after each host"])
+            if program == self.newer:
+                self.shell(host, STEPS["after each host"])
+                continue
+            if how == signal.SIGKILL:
+                self.close_in_good_order(host)
+            self.await_older(host)
         self.shell(0, STEPS["after the last host"])
         self.settle()
 
@@ -154,10 +163,9 @@ def run(cluster: placed_faults.WordMachines, older: str, is_previous: bool, seed
         origin = upgrade.await_origin()
         upgrade.return_after_a_failed_start(2, newer)
         upgrade.lose_volumes_half_way(newer, older)
-        upgrade.roll(newer, signal.SIGTERM)
-        upgrade.roll(older, signal.SIGTERM)
-        upgrade.roll(newer, signal.SIGKILL)
-        upgrade.roll(older, signal.SIGKILL, closed_by=newer)
+        for how in (signal.SIGTERM, signal.SIGKILL):
+            upgrade.roll(newer, how)
+            upgrade.roll(older, how)
         upgrade.roll(newer, signal.SIGTERM)
     else:
         upgrade.stop_all(newer)
