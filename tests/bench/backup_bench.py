@@ -24,6 +24,7 @@ from bench_cluster import BIN, MIB, RESERVE_BYTES, fresh_cluster
 PORT = 24300
 SAMPLE_SECONDS = 0.01
 LOAD_SECONDS = 8
+DEFAULT_REVISION_BUMP = 1_000_000_000  # of `kvstore snapshot restore`; etcd's tools add nothing
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("ETCD")}
 
 
@@ -75,9 +76,9 @@ def report_save(cluster, path):
     show(f"save ({path.stat().st_size / MIB:.0f} MiB)", seconds, (cluster.use()[0] - cpu_before) / 1e6, peaks, base)
 
 
-def report_restore(cluster, tool, path, base):
+def report_restore(cluster, tool, path, base, bump=0):
     def revision():
-        return cluster.gateway(0).call("maintenance/status")["header"]["revision"]
+        return int(cluster.gateway(0).call("maintenance/status")["header"]["revision"])
 
     def restore():
         run_tool([tool, "snapshot", "restore", path, *cluster.identity_flags(0)], tool_pids.append)
@@ -90,8 +91,8 @@ def report_restore(cluster, tool, path, base):
     cpu_before = cpu_seconds_of_ended_children()
     seconds, peaks = measure(restore, lambda: tool_pids + cluster.pids())
     cpu_seconds = cpu_seconds_of_ended_children() - cpu_before + cluster.wait_until_quiet()[0] / 1e6
-    if revision() != saved:
-        sys.exit(f"the restored revision is {revision()}, but {saved} was saved")
+    if revision() != saved + bump:
+        sys.exit(f"the restored revision is {revision()}, but {saved} was saved, and the tool adds {bump}")
     show(f"restore with {os.path.basename(tool)}", seconds, cpu_seconds, peaks, base)
 
 
@@ -111,7 +112,7 @@ def report_size(system, mib, path, options):
         report_save(cluster, path)
         report_restore(cluster, "etcdutl" if shutil.which("etcdutl") else "etcdctl", path, empty)
         if system == "kvstore":
-            report_restore(cluster, BIN / "kvstore", path, empty)
+            report_restore(cluster, BIN / "kvstore", path, empty, DEFAULT_REVISION_BUMP)
 
 
 def report_saves_under_load(system, mib, path, options):
