@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares two builds of the examples: the time to the first answer and to stop, and the memory, threads and descriptors of a member.
 
-It starts each example on empty directories, sends it some commands, stops it with SIGTERM, and then starts it again.
+It starts each example on empty directories, sends it some commands, lets it rest, stops it with SIGTERM, and then starts it again.
 The builds take turns. Each figure is the median of the rounds, and that of the member with the highest value.
 """
 import argparse
@@ -17,6 +17,7 @@ import time
 
 PORT = 24400
 COMMANDS = 200
+REST_SECONDS = 2  # A member restarts sooner if it has run only for a moment, which would favor the build that answers first.
 CLUSTERS = (("counter", 1), ("counter", 3), ("sharded-word-count", 3))
 Figures = dict[str, float]
 
@@ -53,6 +54,7 @@ def run_once(program: pathlib.Path, size: int, directory: str) -> Figures:
         figures = {"first answer (ms)": 1000 * (time.monotonic() - begin)}
         for number in range(COMMANDS):
             ask(members[number % size], number)
+        time.sleep(REST_SECONDS)
         used = [resources(member) for member in members]
         begin = time.monotonic()
         for member in members:
