@@ -10,6 +10,7 @@ from collections.abc import Iterator
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/performance.md"
 CHART = PAGE.with_suffix(".svg")
 LABEL_WIDTH, UNIT_WIDTH, ROW_HEIGHT = 310, 220, 22  # pixels
+LONGEST_BAR = 2  # times the peer
 
 Bar = tuple[str, float]
 
@@ -36,7 +37,7 @@ def sections() -> dict[str, list[Bar]]:
 
 
 def chart() -> str:
-    shapes = ['<text x="12" y="24" font-size="16">CPU time per operation (shorter is better)</text>']
+    shapes = [f'<text x="12" y="24" font-size="16">CPU time per operation (shorter is better; bars are cut off at {LONGEST_BAR})</text>']
     y, right = 24, 0
     for peer, bars in sections().items():
         y += 2 * ROW_HEIGHT - 10
@@ -44,7 +45,7 @@ def chart() -> str:
         line = f'<path d="M{LABEL_WIDTH + UNIT_WIDTH} {y + 5}v{len(bars) * ROW_HEIGHT + 2}" stroke="#000"/>'
         for label, value in bars:
             y += ROW_HEIGHT
-            width = round(value * UNIT_WIDTH)
+            width = round(min(value, LONGEST_BAR) * UNIT_WIDTH)
             right = max(right, LABEL_WIDTH + width)
             shapes.append(f'<text x="12" y="{y}">{html.escape(label)}</text><path d="M{LABEL_WIDTH} {y + 4}h{width}v-17h-{width}" '
                           f'fill="#9cf"/><text x="{LABEL_WIDTH + 3}" y="{y}">{value:.2f}</text>')
