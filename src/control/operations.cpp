@@ -105,7 +105,8 @@ std::stop_source Operations::start(const Result<Request>& request,
     if (phase_ != Phase::open) return Error(Errc::stopped, "the member is stopping");
     running_.remove_if(
         [](const Running& each) { return each.has_ended || !each.thread.joinable(); });
-    if (std::ranges::count(running_, lane, &Running::lane) >= threads_per_lane)
+    const auto counts = [&](const Running& each) { return each.lane == lane && each.holds_place; };
+    if (std::ranges::count_if(running_, counts) >= threads_per_lane)
       return Error(Errc::overloaded,
                    "8 commands of this kind are running: wait for one, or interrupt it");
     Running& own = running_.emplace_back();
@@ -113,7 +114,9 @@ std::stop_source Operations::start(const Result<Request>& request,
     const base::SignalsBlocked blocked;
     own.thread = std::jthread([this, &own, request, send, tool](const std::stop_token& stop) {
       if (tool.files != nullptr) tool.files->end_with(stop);
-      send(Operation(target_, *request, stop, tool).run());
+      const Reply reply = Operation(target_, *request, stop, tool).run();
+      own.holds_place = false;
+      send(reply);
       own.has_ended = true;
     });
     return own.thread.get_stop_source();

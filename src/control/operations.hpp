@@ -32,6 +32,7 @@ class Operations : public std::enable_shared_from_this<Operations> {
   enum class Lane : std::uint8_t { views, waits, changes };
   struct Running {
     Lane lane = Lane::views;
+    std::atomic<bool> holds_place = true;  // until the reply, which may prompt the next command
     std::atomic<bool> has_ended = false;
     std::jthread thread;
   };

@@ -35,10 +35,17 @@ class PendingCapture {
     if (!source) return done_(source.error().code(), nullptr);
     done_({}, *std::move(source));
   }
+  /// Ends the job. Its place is free before the answer, because the caller may ask again at once.
+  void finish(Result<std::unique_ptr<SnapshotSource>> source) {
+    is_finished_ = true;
+    answer(std::move(source));
+  }
+  [[nodiscard]] bool is_finished() const { return is_finished_; }
 
  private:
   CaptureCompletion done_;
   std::atomic<bool> is_answered_ = false;
+  std::atomic<bool> is_finished_ = false;
 };
 
 namespace {
@@ -186,11 +193,14 @@ void Group::capture_at(EntryId last, CaptureCompletion done) {
 void Group::queue_capture(const std::shared_ptr<PendingCapture>& pending) {
   const auto meta = replica_->driver().state_to_capture();
   if (!meta) return pending->answer(meta.error());
-  std::erase_if(pending_captures_, [](const auto& each) { return each.expired(); });
+  std::erase_if(pending_captures_, [](const auto& each) {
+    const auto job = each.lock();
+    return job == nullptr || job->is_finished();
+  });
   if (pending_captures_.size() >= kMostPendingCaptures) return pending->answer(Errc::overloaded);
   pending_captures_.push_back(pending);
   apply_.look([this, pending, at = *meta](const Result<void>& state) {
-    pending->answer(state ? capture_now(at) : Error(for_callers(state.error())));
+    pending->finish(state ? capture_now(at) : Error(for_callers(state.error())));
   });
 }
 

@@ -164,7 +164,7 @@ TEST_CASE("A capture that fails is reported and does not stop the node", "[node]
   CHECK(cluster.lines(1).contain("capture_failed: the state machine could not capture its state"));
 }
 
-TEST_CASE("At most 16 captures wait for the state machine", "[node]") {
+TEST_CASE("At most 16 captures wait, and an answered one makes room", "[node]") {
   Probe probe;
   Cluster cluster(1);
   Node& node = start_alone(cluster, probe);
@@ -175,12 +175,24 @@ TEST_CASE("At most 16 captures wait for the state machine", "[node]") {
   for (int i = 0; i < 15; ++i)
     std::ignore = capture(node);
   auto last_taken = capture(node);
+  // The worker takes this read together with the captures, and keeps their jobs while it runs.
+  probe.reading.close();
+  const auto slow_read = [&](const ReadPosition& at) {
+    probe.reading.pass();
+    return at.applied;
+  };
+  node.async_read_local(slow_read, [](error_code, Index) {});
   CHECK(get(capture(node)).code == Errc::overloaded);
   probe.applying.open();
+  const SourcePtr source = value_of(std::move(last_taken));
 
-  const auto last_taken_result = value_of(std::move(last_taken));
-  CHECK(*drain(*last_taken_result) == "a\n");
-  CHECK_FALSE(get(capture(node)).code);
+  auto after_the_answers = capture(node);
+  value_of(wait(node, Index{1}));  // The node has now taken or refused the capture.
+  probe.reading.open();
+
+  const error_code refusal = get(std::move(after_the_answers)).code;
+  CHECK_FALSE(refusal);
+  CHECK(*drain(*source) == "a\n");
 }
 
 // --- async_snapshot, async_wait_applied and async_propose_in_term
