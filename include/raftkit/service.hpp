@@ -165,6 +165,10 @@ class Replica {
   /// The list of the hosts may be an election timeout old. A host that has just started first waits
   /// up to two election timeouts for that list.
   ///
+  ///     if (const auto hosts = replica.locate()) {
+  ///       for (const Member& host : *hosts) std::cout << host.name << '\n';
+  ///     }
+  ///
   /// Errors:
   /// - not_found: This host knows no replica of the group.
   /// - not_supported: The Service has no PlacementOptions.
@@ -801,6 +805,9 @@ class Service : public Replica {
   /// Has the cluster create those of `groups` that it lacks. It blocks until they are in the list
   /// of hosts. Other hosts learn of them within an election timeout.
   ///
+  ///     const auto added = service.add_groups({GroupId{64}, GroupId{65}});
+  ///     if (!added) std::cerr << added.error().message() << '\n';
+  ///
   /// Errors:
   /// - removed: One of the groups was removed earlier. The others are added.
   /// - not_supported: The Service has no PlacementOptions.
@@ -812,6 +819,9 @@ class Service : public Replica {
   /// their IDs cannot be used again. It blocks until the removal is recorded. Each host erases its
   /// replicas when it learns of that, and its commands and queries for them then fail with
   /// not_found. A group that is removed already is no error.
+  ///
+  ///     const auto removed = service.remove_groups({GroupId{65}});
+  ///     if (!removed) std::cerr << removed.error().message() << '\n';
   ///
   /// Errors:
   /// - not_found: The cluster has never had one of the groups. None is removed.
@@ -835,6 +845,9 @@ class Service : public Replica {
 
   /// Keeps the cluster from beginning moves. With `is_paused` false, the cluster goes on. The call
   /// blocks until the cluster has recorded that.
+  ///
+  ///     const auto paused = service.pause_placement();
+  ///     if (!paused) std::cerr << paused.error().message() << '\n';
   ///
   /// Errors:
   /// - not_supported: The Service has no PlacementOptions.
@@ -867,6 +880,9 @@ class Service : public Replica {
 
   /// Keeps Membership::level from rising above `level`, or ends that hold, as Node::hold_level() or
   /// Host::hold_level() does.
+  ///
+  ///     service.hold_level(1);             // the level does not rise above 1
+  ///     service.hold_level(std::nullopt);  // ends this hold
   void hold_level(std::optional<std::uint32_t> level);
 
   /// Returns the status of the host as a whole. On a member the error is not_supported.
