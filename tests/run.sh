@@ -39,7 +39,6 @@ places=$(python3 tests/runner/selection.py places "$preset" "$@")
 if [ "$preset" != dev ] && grep -qvE '^unit/| quick$' <<<"$places"; then
   ensure_packages "${test_packages[@]}"
   ensure_etcd
-  ensure_clang_format
   configure # CMake looks for some of these tools.
 fi
 targets=$(python3 tests/runner/selection.py targets "$preset" "$@")

@@ -139,7 +139,7 @@ class ChoiceValue final : public OptionValue {
 
 /// One of a few words, compared with case.
 template <class Enum>
-requires std::is_enum_v<Enum>
+  requires std::is_enum_v<Enum>
 [[nodiscard]] std::unique_ptr<OptionValue> bind_choice(Enum& variable,
                                                        std::vector<Choice<Enum>> choices) {
   return std::make_unique<detail::ChoiceValue<Enum>>(variable, std::move(choices));

@@ -163,10 +163,9 @@ class Host {
   template <class CompletionToken>
   auto async_erase_group(GroupId group, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(Result<void>)>(
-        detail::initiator(executor(),
-                          [this, group](auto handler) {
-                            erase_group(group, {std::move(handler), executor()});
-                          }),
+        detail::initiator(
+            executor(),
+            [this, group](auto handler) { erase_group(group, {std::move(handler), executor()}); }),
         token);
   }
 
@@ -205,9 +204,7 @@ class Host {
   auto async_stop(CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(
         detail::initiator(executor(),
-                          [this](auto handler) {
-                            stop({std::move(handler), executor()});
-                          }),
+                          [this](auto handler) { stop({std::move(handler), executor()}); }),
         token);
   }
 

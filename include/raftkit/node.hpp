@@ -128,11 +128,11 @@ class Node {
   template <class CompletionToken>
   auto async_propose(Bytes command, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, ProposeResult)>(
-        detail::initiator(
-            executor(),
-            [this](auto handler, Bytes bytes) {
-              propose(std::move(bytes), {std::move(handler), executor(), detail::Effect::write});
-            }),
+        detail::initiator(executor(),
+                          [this](auto handler, Bytes bytes) {
+                            propose(std::move(bytes),
+                                    {std::move(handler), executor(), detail::Effect::write});
+                          }),
         token,
         std::move(command));
   }
@@ -273,11 +273,11 @@ class Node {
   template <class CompletionToken>
   auto async_backup(std::string path, BackupOptions options, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(Result<BackupInfo>)>(
-        detail::initiator(
-            executor(),
-            [this](auto handler, std::string to, BackupOptions how) {
-              back_up(std::move(to), std::move(how), {std::move(handler), executor()});
-            }),
+        detail::initiator(executor(),
+                          [this](auto handler, std::string to, BackupOptions how) {
+                            back_up(
+                                std::move(to), std::move(how), {std::move(handler), executor()});
+                          }),
         token,
         std::move(path),
         std::move(options));
@@ -364,11 +364,11 @@ class Node {
   template <class CompletionToken>
   auto async_transfer_leadership(std::optional<NodeId> target, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(
-        detail::initiator(
-            executor(),
-            [this](auto handler, std::optional<NodeId> to) {
-              transfer_leadership(to, {std::move(handler), executor(), detail::Effect::unknown});
-            }),
+        detail::initiator(executor(),
+                          [this](auto handler, std::optional<NodeId> to) {
+                            transfer_leadership(
+                                to, {std::move(handler), executor(), detail::Effect::unknown});
+                          }),
         token,
         target);
   }
@@ -386,11 +386,11 @@ class Node {
   template <class CompletionToken>
   auto async_request_leadership(CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(
-        detail::initiator(
-            executor(),
-            [this](auto handler) {
-              request_leadership({std::move(handler), executor(), detail::Effect::unknown});
-            }),
+        detail::initiator(executor(),
+                          [this](auto handler) {
+                            request_leadership(
+                                {std::move(handler), executor(), detail::Effect::unknown});
+                          }),
         token);
   }
 
@@ -420,11 +420,11 @@ class Node {
   template <class CompletionToken>
   auto async_change_membership(MembershipChange change, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, MembershipPtr)>(
-        detail::initiator(
-            executor(),
-            [this](auto handler, const MembershipChange& wanted) {
-              change_membership(wanted, {std::move(handler), executor(), detail::Effect::unknown});
-            }),
+        detail::initiator(executor(),
+                          [this](auto handler, const MembershipChange& wanted) {
+                            change_membership(
+                                wanted, {std::move(handler), executor(), detail::Effect::unknown});
+                          }),
         token,
         std::move(change));
   }
@@ -443,11 +443,11 @@ class Node {
   template <class CompletionToken>
   auto async_add_learner(std::string peer_urls, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, NodeId)>(
-        detail::initiator(
-            executor(),
-            [this](auto handler, const std::string& urls) {
-              add_learner(urls, {std::move(handler), executor(), detail::Effect::unknown});
-            }),
+        detail::initiator(executor(),
+                          [this](auto handler, const std::string& urls) {
+                            add_learner(urls,
+                                        {std::move(handler), executor(), detail::Effect::unknown});
+                          }),
         token,
         std::move(peer_urls));
   }
@@ -464,11 +464,11 @@ class Node {
   template <class CompletionToken>
   auto async_add_learner(const Member& host, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, NodeId)>(
-        detail::initiator(
-            executor(),
-            [this](auto handler, const Member& place) {
-              add_learner_on(place, {std::move(handler), executor(), detail::Effect::unknown});
-            }),
+        detail::initiator(executor(),
+                          [this](auto handler, const Member& place) {
+                            add_learner_on(
+                                place, {std::move(handler), executor(), detail::Effect::unknown});
+                          }),
         token,
         host);
   }
@@ -483,11 +483,11 @@ class Node {
   template <class CompletionToken>
   auto async_add_witness(std::string peer_urls, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, NodeId)>(
-        detail::initiator(
-            executor(),
-            [this](auto handler, const std::string& urls) {
-              add_witness(urls, {std::move(handler), executor(), detail::Effect::unknown});
-            }),
+        detail::initiator(executor(),
+                          [this](auto handler, const std::string& urls) {
+                            add_witness(urls,
+                                        {std::move(handler), executor(), detail::Effect::unknown});
+                          }),
         token,
         std::move(peer_urls));
   }
@@ -502,11 +502,11 @@ class Node {
   template <class CompletionToken>
   auto async_add_witness(const Member& host, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, NodeId)>(
-        detail::initiator(
-            executor(),
-            [this](auto handler, const Member& place) {
-              add_witness_on(place, {std::move(handler), executor(), detail::Effect::unknown});
-            }),
+        detail::initiator(executor(),
+                          [this](auto handler, const Member& place) {
+                            add_witness_on(
+                                place, {std::move(handler), executor(), detail::Effect::unknown});
+                          }),
         token,
         host);
   }
@@ -631,9 +631,7 @@ class Node {
   auto async_stop(CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(
         detail::initiator(executor(),
-                          [this](auto handler) {
-                            stop({std::move(handler), executor()});
-                          }),
+                          [this](auto handler) { stop({std::move(handler), executor()}); }),
         token);
   }
 

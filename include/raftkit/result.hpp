@@ -22,17 +22,18 @@ class [[nodiscard]] Result {
   using error_type = Error;
 
   template <class U = T>
-  requires std::is_constructible_v<T, U&&> &&(!std::is_same_v<std::remove_cvref_t<U>, Result>)&&(
-      !std::is_same_v<std::remove_cvref_t<U>, Error>)&&(!std::is_same_v<std::remove_cvref_t<U>,
-                                                                        Errc>)
-      Result(U&& value)  // NOLINT(google-explicit-constructor): returning the value is the point
+    requires std::is_constructible_v<T, U&&> && (!std::is_same_v<std::remove_cvref_t<U>, Result>) &&
+             (!std::is_same_v<std::remove_cvref_t<U>, Error>) &&
+             (!std::is_same_v<std::remove_cvref_t<U>,
+                              Errc>)
+  Result(U&& value)  // NOLINT(google-explicit-constructor): returning the value is the point
       : state_(std::in_place_index<0>, std::forward<U>(value)) {}
   /// A result whose value converts, e.g. std::unique_ptr<Derived>.
   template <class U>
-  requires std::is_convertible_v<U&&, T> &&(!std::is_constructible_v<T, Result<U>&&>)
-      /// Converts a result whose value converts to T, such as a `std::unique_ptr` to a derived
-      /// class.
-      Result(Result<U>&& other)  // NOLINT(google-explicit-constructor): as the values themselves
+    requires std::is_convertible_v<U&&, T> && (!std::is_constructible_v<T, Result<U> &&>)
+  /// Converts a result whose value converts to T, such as a `std::unique_ptr` to a derived
+  /// class.
+  Result(Result<U>&& other)  // NOLINT(google-explicit-constructor): as the values themselves
       : state_(other ? State(std::in_place_index<0>, *std::move(other))
                      : State(std::in_place_index<1>, std::move(other).error())) {}
   Result(Error error)  // NOLINT(google-explicit-constructor): returning the error is the point
@@ -83,13 +84,9 @@ class [[nodiscard]] Result<void> {
   }
 
   /// Returns the error of a result that has failed.
-  [[nodiscard]] const Error& error() const& {
-    return error_;
-  }
+  [[nodiscard]] const Error& error() const& { return error_; }
   /// Moves the error out of a result that has failed.
-  [[nodiscard]] Error&& error() && {
-    return std::move(error_);
-  }
+  [[nodiscard]] Error&& error() && { return std::move(error_); }
 
  private:
   Error error_{error_code{}};

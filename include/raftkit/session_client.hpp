@@ -166,11 +166,11 @@ class Session {
   template <class CompletionToken>
   auto async_close(CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(
-        detail::initiator(
-            executor_of(impl_),
-            [impl = impl_](auto handler) {
-              close(impl, {std::move(handler), executor_of(impl), detail::Effect::unknown});
-            }),
+        detail::initiator(executor_of(impl_),
+                          [impl = impl_](auto handler) {
+                            close(impl,
+                                  {std::move(handler), executor_of(impl), detail::Effect::unknown});
+                          }),
         token);
   }
 

@@ -124,7 +124,7 @@ template <std::same_as<GroupId> Id>
 namespace detail {
 
 template <class Tag>
-requires std::is_base_of_v<StrongInt<Tag>, Tag>
+  requires std::is_base_of_v<StrongInt<Tag>, Tag>
 struct Printer<Tag> {
   static std::string text_of(Tag number) {
     if constexpr (requires { to_string(number); }) {
@@ -145,7 +145,7 @@ struct Printer<EntryId> {
 }  // namespace raftkit
 
 template <class Tag>
-requires std::is_base_of_v<raftkit::detail::StrongInt<Tag>, Tag>
+  requires std::is_base_of_v<raftkit::detail::StrongInt<Tag>, Tag>
 struct std::hash<Tag> {
   std::size_t operator()(const Tag& number) const noexcept {
     return std::hash<std::uint64_t>{}(number.value);

@@ -33,13 +33,12 @@ inline std::string show(bool value) {
   return value ? "true" : "false";
 }
 template <std::integral Number>
-requires(!std::same_as<Number, bool>) std::string show(Number value) {
+  requires(!std::same_as<Number, bool>)
+std::string show(Number value) {
   return std::to_string(value);
 }
 template <class T>
-requires requires(const T& value) {
-  raftkit::to_string(value);
-}
+  requires requires(const T& value) { raftkit::to_string(value); }
 std::string show(const T& value) {
   return raftkit::to_string(value);
 }

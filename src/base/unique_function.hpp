@@ -17,9 +17,9 @@ class UniqueFunction<void(Args...)> {
  public:
   UniqueFunction() = default;
   template <class Callable>
-  requires(!std::is_same_v<std::remove_cvref_t<Callable>, UniqueFunction>) &&
-      std::is_invocable_v<Callable&, Args...> UniqueFunction(
-          Callable callable)  // NOLINT(google-explicit-constructor): as std::function
+    requires(!std::is_same_v<std::remove_cvref_t<Callable>, UniqueFunction>) &&
+            std::is_invocable_v<Callable&, Args...>
+  UniqueFunction(Callable callable)  // NOLINT(google-explicit-constructor): as std::function
       : held_(std::make_unique<Model<Callable>>(std::move(callable))) {}
 
   void operator()(Args... args) {

@@ -16,7 +16,7 @@ quick_test_packages=(catch2 librapidcheck-dev libprotobuf-dev libgrpc++-dev prot
 # All tests.
 test_packages=(
   "${quick_test_packages[@]}" golang-go golang-etcd-server-dev python3-etcd3gw
-  clang-format clang-tidy systemd systemd-container jq shellcheck e2fsprogs iproute2
+  clang-format-22 systemd systemd-container jq shellcheck e2fsprogs iproute2
   faketime nftables strace make file dpkg-dev mount openssl doxygen
   spin # for tests/model
   chromium-driver fonts-dejavu-core # for the status page
@@ -129,27 +129,6 @@ ensure_promtool() {
       >>"$folder/log" 2>&1 || fail "cannot get promtool; see $folder/log"
   fi
   PATH=$PATH:$folder/usr/bin
-}
-
-# ensure_clang_format: clang-format 14, because each version formats a little differently. Debian 13 does not have it, so
-# Debian 12's packages are unpacked where tests/tidy/check_format.sh looks for them.
-ensure_clang_format() {
-  local folder=${XDG_CACHE_HOME:-$HOME/.cache}/raftkit/clang-format-14
-  if command -v clang-format-14 >/dev/null || [ -x "$folder/clang-format-14" ] || ! command -v apt-get >/dev/null; then
-    return 0
-  fi
-  echo "unpacking clang-format 14 of Debian 12 in $folder"
-  mkdir -p "$folder"
-  if ! (cd "$folder" && unpack_from_debian bookworm clang-format-14 libclang-cpp14 libllvm14) >"$folder/log" 2>&1; then
-    echo "that failed, see $folder/log; the test tidy/format will fail"
-    return 0
-  fi
-  cat >"$folder/clang-format-14" <<'END'
-#!/bin/sh
-usr=$(dirname "$0")/usr
-LD_LIBRARY_PATH=$(echo "$usr"/lib/*-linux-*) exec "$usr/bin/clang-format-14" "$@"
-END
-  chmod +x "$folder/clang-format-14"
 }
 
 # unpack_from_debian SUITE PACKAGE...: unpacks packages in the working directory. They come from the machine's Debian mirror,

@@ -76,7 +76,7 @@ Output::~Output() {
 }
 
 bool Output::is_file() const {
-  struct stat status {};
+  struct stat status{};
   return ::fstat(descriptor_, &status) == 0 && S_ISREG(status.st_mode);
 }
 

@@ -147,8 +147,7 @@ class Site {
   enum class Freshness : std::uint8_t { local, linearizable };
   void read_list(Freshness freshness, const std::function<void(bool)>& done);
   /// Adopts that host's list if it is newer. `done` learns whether it has answered.
-  void ask_for_list(
-      NodeId host, const std::function<void(bool)>& done = [](bool) {});
+  void ask_for_list(NodeId host, const std::function<void(bool)>& done = [](bool) {});
   /// Returns the linked hosts, except foreign ones and former founders, which may become foreign.
   [[nodiscard]] std::vector<NodeId> peers() const;
   [[nodiscard]] runtime::HostRequests& requests() { return engine_.host_requests(); }

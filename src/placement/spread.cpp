@@ -43,9 +43,11 @@ Spread::Hosts Spread::emptiest(Hosts candidates) {
 bool Spread::could_improve(const Hosts& hosts, std::size_t zones, std::size_t kernels) const {
   return count_zones(hosts) < std::min(hosts.size(), zones) ||
          count_kernels(hosts) < std::min(hosts.size(), kernels) ||
-         std::ranges::any_of(hosts, [&](NodeId host) {
-           return crowding(host, without(hosts, host)) / kZone * zones >= hosts.size();
-         });
+         std::ranges::any_of(
+             hosts,
+             [&](NodeId host) {
+               return crowding(host, without(hosts, host)) / kZone * zones >= hosts.size();
+             });
 }
 
 std::size_t Spread::count_places(const Hosts& hosts, std::size_t most) const {
@@ -58,7 +60,7 @@ std::size_t Spread::count_places(const Hosts& hosts, std::size_t most) const {
   return places;
 }
 
-std::size_t Spread::count(const Hosts& hosts, std::string ListedHost::*name) const {
+std::size_t Spread::count(const Hosts& hosts, std::string ListedHost::* name) const {
   std::set<std::string_view> named;
   return static_cast<std::size_t>(std::ranges::count_if(hosts, [&](NodeId host) {
     const std::string& own = list_.hosts.at(host).*name;

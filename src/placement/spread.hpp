@@ -49,7 +49,7 @@ class Spread {
 
  private:
   /// A host without a `name` counts for itself.
-  [[nodiscard]] std::size_t count(const Hosts& hosts, std::string ListedHost::*name) const;
+  [[nodiscard]] std::size_t count(const Hosts& hosts, std::string ListedHost::* name) const;
 
   const HostList& list_;
 };

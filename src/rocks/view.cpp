@@ -172,16 +172,10 @@ class View final : public rocksdb::StackableDB {
                       std::vector<rocksdb::Iterator*>* iterators) override {
     return db_->NewIterators(for_iterators(options), families, iterators);
   }
-  const rocksdb::Snapshot* GetSnapshot() override {
-    return inner()->GetSnapshot();
-  }
+  const rocksdb::Snapshot* GetSnapshot() override { return inner()->GetSnapshot(); }
   /// A WriteBatchWithIndex reads through it.
-  rocksdb::DB* GetRootDB() override {
-    return inner()->GetRootDB();
-  }
-  rocksdb::DB* GetBaseDB() override {
-    return inner();
-  }
+  rocksdb::DB* GetRootDB() override { return inner()->GetRootDB(); }
+  rocksdb::DB* GetBaseDB() override { return inner(); }
 
   const RocksDbStateMachine::Database view;
 

@@ -21,7 +21,7 @@ namespace raftkit::storage {
 }
 
 template <class Number>
-requires std::is_unsigned_v<Number>
+  requires std::is_unsigned_v<Number>
 void put(std::string& target, std::type_identity_t<Number> value) {
   std::array<std::byte, sizeof(Number)> bytes;
   wire::store_little_endian<Number>(bytes, value);
@@ -43,7 +43,8 @@ class RecordReader {
   explicit RecordReader(std::string_view bytes) : rest_(bytes) {}
 
   template <class Number>
-  requires std::is_unsigned_v<Number> Number take() {
+    requires std::is_unsigned_v<Number>
+  Number take() {
     if (rest_.size() < sizeof(Number)) {
       rest_ = {};
       failed_ = true;

@@ -8,7 +8,7 @@
 namespace raftkit::tls {
 
 FileStamp file_stamp(const std::string& path) {
-  struct stat found {};
+  struct stat found{};
   if (::stat(path.c_str(), &found) != 0) return {};
 // Not the time of modification, which `cp -p` and reproducible builds keep.
 #ifdef __APPLE__

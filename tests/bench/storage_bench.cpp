@@ -235,7 +235,7 @@ Figures measure(Subject& subject,
 }
 
 Figures medians(const std::vector<Figures>& rounds) {
-  const auto of = [&](double Figures::*member) {
+  const auto of = [&](double Figures::* member) {
     std::vector<double> values;
     for (const Figures& figures : rounds)
       values.push_back(figures.*member);

@@ -96,7 +96,7 @@ Failures failures_of(const Situation& at, const pb::TxnRequest& txn) {
 }
 
 /// Whether the step is a well-formed transaction that passes etcd's checks but fails `Check`.
-template <bool Failures::*Check>
+template <bool Failures::* Check>
 bool txn_fails_only_in_kvstore(const Situation& at) {
   const auto* txn = at.step.as<pb::TxnRequest>();
   if (txn == nullptr || !reaches_the_log_without_root(at)) return false;

@@ -33,7 +33,7 @@ constexpr milliseconds kPoll{20};
 constexpr milliseconds kReconnect{100};
 
 void refuse_file_system_in_memory(const std::string& directory) {
-  struct statfs info {};
+  struct statfs info{};
   if (statfs(directory.c_str(), &info) != 0)
     throw std::runtime_error("cannot examine " + directory);
   const auto magic = static_cast<unsigned long>(info.f_type);

@@ -79,7 +79,7 @@ void PowerDisk::fill() {
   const int file = open(ballast().c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
   if (file < 0) throw std::runtime_error("cannot create " + ballast());
   off_t size = 0;
-  struct statvfs room {};
+  struct statvfs room{};
   // What the file system needs itself for that is not known before.
   for (fsblkcnt_t part = 1; part < 1U << 20U; part *= 2) {
     if (fstatvfs(file, &room) != 0) break;

@@ -181,17 +181,15 @@ std::shared_ptr<Answer> DriverGroup::propose(std::uint64_t id, const std::string
 
 std::shared_ptr<Answer> DriverGroup::read(std::uint64_t id) {
   auto answer = std::make_shared<Answer>();
-  node(id).read_index([answer](error_code code, Index index) {
-    *answer = {code, {}, index, answer->count + 1};
-  });
+  node(id).read_index(
+      [answer](error_code code, Index index) { *answer = {code, {}, index, answer->count + 1}; });
   return answer;
 }
 
 std::shared_ptr<Answer> DriverGroup::transfer(std::uint64_t id, std::optional<NodeId> target) {
   auto answer = std::make_shared<Answer>();
-  node(id).transfer_leadership(target, [answer](error_code code) {
-    *answer = {code, {}, {}, answer->count + 1};
-  });
+  node(id).transfer_leadership(
+      target, [answer](error_code code) { *answer = {code, {}, {}, answer->count + 1}; });
   return answer;
 }
 

@@ -52,9 +52,8 @@ Value until_done(const Start& start) {
   const auto end = std::chrono::steady_clock::now() + kPatience;
   while (true) {
     const auto promise = std::make_shared<std::promise<std::pair<error_code, Value>>>();
-    start([promise](error_code code, Value value) {
-      promise->set_value({code, std::move(value)});
-    });
+    start(
+        [promise](error_code code, Value value) { promise->set_value({code, std::move(value)}); });
     auto [code, value] = get(promise->get_future());
     if (!code) return std::move(value);
     if (std::chrono::steady_clock::now() > end) FAIL(code.message());

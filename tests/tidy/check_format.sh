@@ -3,10 +3,9 @@
 # usage: check_format.sh ROOT
 set -euo pipefail
 cd "$1"
-# Other versions format differently. Where the system lacks this one, tests/run.sh unpacks it in the cache.
-PATH=$PATH:${XDG_CACHE_HOME:-$HOME/.cache}/raftkit/clang-format-14
-if ! clang_format=$(command -v clang-format-14); then
-  echo "clang-format-14 is not installed; tests/run.sh installs it" >&2
+# Other versions format differently.
+if ! clang_format=$(command -v clang-format-22); then
+  echo "clang-format-22 is not installed; tests/run.sh installs it" >&2
   exit 1
 fi
 mapfile -t files < <(find include src tests examples -name '*.[ch]pp' | sort)

@@ -13,8 +13,7 @@ constexpr std::size_t kSecondsBetweenStormLines = 60;
 
 /// Keys are any bytes, and the log must be UTF-8.
 std::string as_ascii(std::string text) {
-  std::ranges::replace_if(
-      text, [](char each) { return each < ' ' || each > '~'; }, '?');
+  std::ranges::replace_if(text, [](char each) { return each < ' ' || each > '~'; }, '?');
   return text;
 }
 

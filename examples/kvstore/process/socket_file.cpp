@@ -23,13 +23,13 @@ raftkit::Error socket_unavailable(const std::string& why) {
 }
 
 ino_t inode_at(const std::string& path) {
-  struct stat found {};
+  struct stat found{};
   return ::lstat(path.c_str(), &found) == 0 ? found.st_ino : 0;
 }
 
 raftkit::Result<void> remove_stale_socket(const LocalProtocol::endpoint& endpoint) {
   const std::string path = endpoint.path();
-  struct stat found {};
+  struct stat found{};
   if (::lstat(path.c_str(), &found) != 0) return {};
   if (!S_ISSOCK(found.st_mode))
     return socket_unavailable("the path exists and is not a socket; choose another path");

@@ -45,8 +45,7 @@ class IntervalIndex {
   /// Calls `visit(const Node&)` for each subscription whose range contains `key`.
   template <class Visit>
   void find(std::string_view key, const Visit& visit) const {
-    walk(
-        root_, key, [&](const Subscription& each) { return each.begin.compare(key) <= 0; }, visit);
+    walk(root_, key, [&](const Subscription& each) { return each.begin.compare(key) <= 0; }, visit);
   }
   /// Calls `visit` for each subscription whose range overlaps `range`. `range` must not be a single
   /// key.
@@ -133,7 +132,7 @@ class IntervalIndex {
     }
   }
   /// Rotates the tree: the child on `side` replaces its parent.
-  static void lift(Link& top, Link Node::*side, Link Node::*other) {
+  static void lift(Link& top, Link Node::* side, Link Node::* other) {
     Link child = std::move((*top).*side);
     (*top).*side = std::move((*child).*other);
     update(*top);

@@ -39,9 +39,7 @@ struct Answer {
 
 /// asio::use_future can be called with anything, and would lose the answer.
 template <class Done>
-concept FutureToken = requires(Done done) {
-  done.rebind(done.get_allocator());
-};
+concept FutureToken = requires(Done done) { done.rebind(done.get_allocator()); };
 
 /// Calls `start` with an Answer that leads to `done`.
 template <class T, class Done, class Start>

@@ -67,9 +67,7 @@ class CancellationSlot {
   explicit CancellationSlot(const Handler& handler)
       : slot_(boost::asio::get_associated_cancellation_slot(handler)) {}
 
-  [[nodiscard]] bool is_connected() const {
-    return slot_.is_connected();
-  }
+  [[nodiscard]] bool is_connected() const { return slot_.is_connected(); }
   void connect(const std::weak_ptr<Interruption>& weak) {
     using Type = boost::asio::cancellation_type;
     using Cause = Interruption::Cause;
@@ -87,9 +85,7 @@ class CancellationSlot {
 #else
   explicit CancellationSlot(const Handler& /*handler*/) {}
 
-  [[nodiscard]] bool is_connected() const {
-    return false;
-  }
+  [[nodiscard]] bool is_connected() const { return false; }
   void connect(const std::weak_ptr<Interruption>& /*weak*/) {}
 #endif
 };

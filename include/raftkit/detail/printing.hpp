@@ -14,9 +14,7 @@ template <class Value>
 struct Printer;
 
 template <class Value>
-concept Printable = requires(const Value& value) {
-  Printer<Value>::text_of(value);
-};
+concept Printable = requires(const Value& value) { Printer<Value>::text_of(value); };
 
 /// The text of a printable value.
 struct Printed {

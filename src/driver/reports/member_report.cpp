@@ -81,8 +81,7 @@ Result<MemberReport> decode_report(const Bytes& bytes) {
   if (in.failed() || report.stamp == 0) return Error(Errc::malformed, "malformed report");
   // A condition of a later release is some reason not to count on the member.
   if (report.health.condition > Condition::failed) report.health.condition = Condition::busy;
-  std::ranges::replace_if(
-      report.failure, [](char each) { return each < ' ' || each > '~'; }, '?');
+  std::ranges::replace_if(report.failure, [](char each) { return each < ' ' || each > '~'; }, '?');
   return report;
 }
 

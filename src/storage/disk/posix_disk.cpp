@@ -30,7 +30,7 @@ struct FreeSpace {
 using posix::without_interruption;
 
 bool is_directory(const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   return ::stat(path.c_str(), &status) == 0 && S_ISDIR(status.st_mode);
 }
 
@@ -40,7 +40,7 @@ Error not_made(const std::string& path, int number) {
   std::error_code failed;
   const std::filesystem::path target = std::filesystem::read_symlink(path, failed);
   std::string why = "a file of that name exists";
-  struct stat status {};
+  struct stat status{};
   if (!failed && ::stat(path.c_str(), &status) != 0) {
     why = "it is a symbolic link to " + target.string() + ", which cannot be reached (" +
           std::generic_category().message(errno) + "): check that the disk it points to is mounted";
@@ -71,7 +71,7 @@ class PosixDisk final : public Disk {
   }
 
   bool exists(const std::string& path) override {
-    struct stat status {};
+    struct stat status{};
     return ::stat(path.c_str(), &status) == 0;
   }
 
@@ -92,7 +92,7 @@ class PosixDisk final : public Disk {
   }
 
   Result<std::uint64_t> file_size(const std::string& path) override {
-    struct stat status {};
+    struct stat status{};
     if (::stat(path.c_str(), &status) != 0) return system_error("stat", path, errno);
     return static_cast<std::uint64_t>(status.st_size);
   }
@@ -166,7 +166,7 @@ class PosixDisk final : public Disk {
     for (const FreeSpace& each : recent) {
       if (each.path_hash == path_hash && now < each.valid_until) return each.bytes;
     }
-    struct statvfs status {};
+    struct statvfs status{};
     if (::statvfs(path.c_str(), &status) != 0)
       return system_error("get the free disk space of", path, errno);
     const std::uint64_t bytes = posix::free_bytes_for_files(status, path);

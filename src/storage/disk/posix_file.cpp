@@ -41,7 +41,7 @@ Errc errc_of(int number) {
 }
 
 Result<std::uint64_t> size_of(const Descriptor& file, const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   if (::fstat(file.number(), &status) != 0) return system_error("stat", path, errno);
   return static_cast<std::uint64_t>(status.st_size);
 }
@@ -111,7 +111,7 @@ class PosixWritableFile final : public WritableFile {
   [[nodiscard]] int allocate(std::uint64_t size) const {
     // A file system that is asked for more than it has may fill up first and refuse then, and so
     // starve everybody else for a moment.
-    struct statvfs status {};
+    struct statvfs status{};
     if (::fstatvfs(file_.number(), &status) == 0 && size - size_ > free_bytes(status))
       return ENOSPC;
     const int result =
@@ -189,7 +189,7 @@ int flags_of(Disk::Open mode) {
 Error system_error(std::string_view verb, const std::string& path, int number) {
   std::string text =
       "cannot " + std::string(verb) + " " + path + ": " + std::generic_category().message(number);
-  struct statvfs status {};
+  struct statvfs status{};
   if (number == ENOSPC &&
       ::statvfs((path.substr(0, path.rfind('/') + 1) + ".").c_str(), &status) == 0 &&
       status.f_files != 0 && status.f_favail == 0)

@@ -141,7 +141,7 @@ class Shrinker {
     while (is_there() && best_.faults[i].lasts >= 2 * kFine &&
            takes_change([&](SimScenario& its) { its.faults[i].lasts /= 2; }))
       is_simpler = true;
-    for (std::uint32_t SimFaultStep::*const number :
+    for (std::uint32_t SimFaultStep::* const number :
          {&SimFaultStep::a, &SimFaultStep::b, &SimFaultStep::group}) {
       for (std::uint32_t less = 0; less < 4 && is_there() && less < best_.faults[i].*number; ++less)
         is_simpler =

@@ -170,7 +170,7 @@ class LibraftCluster final : public Cluster {
 
  private:
   struct Proposal {
-    struct raft_apply request {};
+    struct raft_apply request{};
     raft_buffer command{};
     Handler handler;
   };

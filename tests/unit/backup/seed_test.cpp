@@ -54,9 +54,8 @@ LaunchOptions with_existing_data(LaunchOptions options,
                                  const std::string& lines,
                                  EntryId last = {}) {
   options.state_machine = [](const StateMachineHome&) { return std::make_unique<test::Machine>(); };
-  options.seed = seed_from_source([lines, last] {
-    return make_snapshot_source({last, nullptr}, Bytes::copy_of(lines));
-  });
+  options.seed = seed_from_source(
+      [lines, last] { return make_snapshot_source({last, nullptr}, Bytes::copy_of(lines)); });
   return options;
 }
 

@@ -62,9 +62,7 @@ TEST_CASE("A program's operator for any stream takes precedence", "[base]") {
 namespace for_many_types {
 
 template <class Value>
-concept HasText = requires(const Value& value) {
-  raftkit::to_string(value);
-};
+concept HasText = requires(const Value& value) { raftkit::to_string(value); };
 template <class Stream, HasText Value>
 Stream& operator<<(Stream& out, const Value& /*value*/) {
   return out.put('t'), out;

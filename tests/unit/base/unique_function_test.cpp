@@ -70,7 +70,9 @@ TEMPLATE_TEST_CASE_SIG("A function moves from one holder to another",
   third(1);
   CHECK(seen == std::vector{11});
 
-  { const Function dropped = make<Padding>(seen, alive); }
+  {
+    const Function dropped = make<Padding>(seen, alive);
+  }
   CHECK(alive.use_count() == 1);
   CHECK(seen == std::vector{11});
 }

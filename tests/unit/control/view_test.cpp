@@ -90,9 +90,7 @@ TEST_CASE("Each state of a member gives one problem") {
          all.replica(kTwo).applied = Index{3};
        },
        "no_leader ;"},
-      {[](Members& all) {
-         all.reports.at(kTwo)->details.findings = {{Code::log_held, "held"}};
-       },
+      {[](Members& all) { all.reports.at(kTwo)->details.findings = {{Code::log_held, "held"}}; },
        "log_held m2;"},
   };
   for (const Case& each : cases) {

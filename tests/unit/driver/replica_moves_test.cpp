@@ -63,10 +63,9 @@ struct Group : DriverGroup {
     auto answer = std::make_shared<Answer>();
     const raftkit::Member to{
         .id = NodeId{77 + hosts.to}, .peer_urls = urls_of(hosts.at), .host = NodeId{hosts.to}};
-    node(hosts.by).moves().add({NodeId{hosts.from}, to, std::move(call)},
-                               [answer](error_code code) {
-                                 *answer = {code, {}, {}, answer->count + 1};
-                               });
+    node(hosts.by).moves().add(
+        {NodeId{hosts.from}, to, std::move(call)},
+        [answer](error_code code) { *answer = {code, {}, {}, answer->count + 1}; });
     settle();
     return answer;
   }

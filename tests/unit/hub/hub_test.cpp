@@ -35,9 +35,8 @@ error_code erase(Hubs& hubs, std::uint64_t group) {
 
 error_code create(Hubs& hubs, std::uint64_t group, std::uint64_t member) {
   const auto first = driver::first_batch(GroupId{group}, {driver::kBootstrap, voters(3)});
-  return outcome_of(hubs, [&](hub::Hub& hub, auto done) {
-    hub.create_log({NodeId{member}, first}, done);
-  });
+  return outcome_of(
+      hubs, [&](hub::Hub& hub, auto done) { hub.create_log({NodeId{member}, first}, done); });
 }
 
 Envelope heartbeat(std::uint64_t group) {

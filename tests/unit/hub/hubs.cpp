@@ -368,9 +368,8 @@ Hubs::Reply Hubs::read(std::uint64_t host, std::uint64_t group) {
   auto reply = std::make_shared<Answer>();
   hub::Replica& replica = *at(host, group).replica;
   replica.request([&replica, reply] {
-    replica.input().read_index([reply](error_code code, Index index) {
-      *reply = {code, {}, index, reply->count + 1};
-    });
+    replica.input().read_index(
+        [reply](error_code code, Index index) { *reply = {code, {}, index, reply->count + 1}; });
   });
   return reply;
 }

@@ -201,9 +201,8 @@ class Machine {
     auto message = KvResponses(*view(), meter, {}).of(request);
     if (!message) return message.error();
     TxnResponse response;
-    (void)response.ParseFromString(test::drain(
-                                       *message, [this] { return view(); }, kNoLimit)
-                                       .value());
+    (void)response.ParseFromString(
+        test::drain(*message, [this] { return view(); }, kNoLimit).value());
     return response;
   }
 

@@ -137,8 +137,7 @@ TEST_CASE("A response does not go on in a view that lacks its revision", "[kvsto
   must(machine.put("k", large_value(2)));
   compact_all(machine);
 
-  const auto rest = drain(
-      message, [&] { return machine.view(); }, 100);
+  const auto rest = drain(message, [&] { return machine.view(); }, 100);
 
   CHECK(refusal(rest) == RequestError::compacted);
 }

@@ -149,9 +149,7 @@ TEST_CASE("A damaged value fails exactly the reads that need it", "[kvstore][val
   const auto view = machine.view();
   TightMeter meter(100);  // The damage shows only in a later pass.
   auto message = KvResponses(*view, meter, {}).of(everything()).value();
-  CHECK(drain(
-            message, [&] { return machine.view(); }, 100)
-            .error() == Errc::corrupt_data);
+  CHECK(drain(message, [&] { return machine.view(); }, 100).error() == Errc::corrupt_data);
   CHECK_FALSE(mvcc::HistoryHash(view, view->revision()).step(kMaxResponseBytes));
 }
 

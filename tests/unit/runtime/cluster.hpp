@@ -206,10 +206,9 @@ class Cluster {
   }
   std::future<Reply<ProposeResult>> propose(std::uint64_t id, const std::string& command) {
     auto promise = std::make_shared<std::promise<Reply<ProposeResult>>>();
-    node(id).async_propose(Bytes::copy_of(command),
-                           [promise](error_code code, ProposeResult result) {
-                             promise->set_value({code, result});
-                           });
+    node(id).async_propose(
+        Bytes::copy_of(command),
+        [promise](error_code code, ProposeResult result) { promise->set_value({code, result}); });
     return promise->get_future();
   }
   std::future<Reply<MembershipPtr>> change(std::uint64_t id,
@@ -225,16 +224,14 @@ class Cluster {
   }
   std::future<Reply<int>> transfer(std::uint64_t id, std::uint64_t target) {
     auto promise = std::make_shared<std::promise<Reply<int>>>();
-    node(id).async_transfer_leadership(NodeId{target}, [promise](error_code code) {
-      promise->set_value({code, 0});
-    });
+    node(id).async_transfer_leadership(
+        NodeId{target}, [promise](error_code code) { promise->set_value({code, 0}); });
     return promise->get_future();
   }
   std::future<Reply<Index>> read(std::uint64_t id) {
     auto promise = std::make_shared<std::promise<Reply<Index>>>();
-    node(id).async_read_index([promise](error_code code, Index index) {
-      promise->set_value({code, index});
-    });
+    node(id).async_read_index(
+        [promise](error_code code, Index index) { promise->set_value({code, index}); });
     return promise->get_future();
   }
 

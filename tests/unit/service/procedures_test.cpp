@@ -109,9 +109,8 @@ TEST_CASE("A dead member is replaced by a witness") {
   const NodeId dead = members[2].self().id;
   members.stop(2);
   ask(members[0], "a");
-  must_change([&] {
-    return members[0].change_membership({.steps = {{MemberOperation::remove, {dead}}}});
-  });
+  must_change(
+      [&] { return members[0].change_membership({.steps = {{MemberOperation::remove, {dead}}}}); });
 
   must_change([&] { return members[0].add_witness(members.places.url(3)); });
   LaunchOptions options = members.member(3);

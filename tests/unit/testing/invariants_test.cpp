@@ -679,22 +679,10 @@ TEST_CASE("A snapshot that must not be installed is noticed", "[testing][invaria
     o.take(ready);
   };
   check_noticed({
-      {"",
-       [&](Observed& o) {
-         restore(o, {at(1, 9), voters(3)});
-       }},
-      {"INV-SNAPSHOT-FORWARD",
-       [&](Observed& o) {
-         restore(o, {at(1, 1), voters(3)});
-       }},
-      {"INV-LOG-NOT-ABOVE-TERM",
-       [&](Observed& o) {
-         restore(o, {at(2, 9), voters(3)});
-       }},
-      {"INV-SNAPSHOT-HAS-MEMBERSHIP",
-       [&](Observed& o) {
-         restore(o, {at(1, 9), voters(4)});
-       }},
+      {"", [&](Observed& o) { restore(o, {at(1, 9), voters(3)}); }},
+      {"INV-SNAPSHOT-FORWARD", [&](Observed& o) { restore(o, {at(1, 1), voters(3)}); }},
+      {"INV-LOG-NOT-ABOVE-TERM", [&](Observed& o) { restore(o, {at(2, 9), voters(3)}); }},
+      {"INV-SNAPSHOT-HAS-MEMBERSHIP", [&](Observed& o) { restore(o, {at(1, 9), voters(4)}); }},
       {"INV-APPLY-AFTER-RESTORE",
        [&](Observed& o) {
          restore(o, {at(1, 9), voters(3)});
@@ -769,10 +757,7 @@ TEST_CASE("Applying what must not be applied is noticed", "[testing][invariants]
   check_noticed({
       {"", [&](Observed& o) { apply(o, entries_of(2, {1})); }},
       {"INV-APPLY-CONTIGUOUS", [&](Observed& o) { apply(o, entries_of(3, {1})); }},
-      {"INV-APPLIED-IS-COMMITTED",
-       [&](Observed& o) {
-         apply(o, entries_of(2, {1, 1}));
-       }},
+      {"INV-APPLIED-IS-COMMITTED", [&](Observed& o) { apply(o, entries_of(2, {1, 1})); }},
       {"INV-APPLY-FROM-LOG", [&](Observed& o) { apply(o, entries_of(2, {2})); }},
       {"INV-APPLIED-IS-STABLE",
        [&](Observed& o) {
@@ -823,26 +808,15 @@ TEST_CASE("A message that must not leave is noticed", "[testing][invariants]") {
       };
   check_noticed({
       {"INV-PROMISE-AFTER-WRITE",
-       [&](Observed& o) {
-         now_sent(o, 1, VoteResponse{VoteKind::election, false});
-       }},
+       [&](Observed& o) { now_sent(o, 1, VoteResponse{VoteKind::election, false}); }},
       {"INV-PROMISE-AFTER-WRITE", [&](Observed& o) { now_sent(o, 1, AppendResponse{}); }},
       {"INV-SPEAKS-FOR-ITSELF",
-       [&](Observed& o) {
-         now_sent(o, 3, VoteRequest{VoteKind::election, at(1, 2)});
-       }},
+       [&](Observed& o) { now_sent(o, 3, VoteRequest{VoteKind::election, at(1, 2)}); }},
       {"INV-MESSAGE-NOT-ABOVE-TERM",
-       [&](Observed& o) {
-         now_sent(o, 1, VoteRequest{VoteKind::election, at(1, 2)}, 2);
-       }},
-      {"",
-       [&](Observed& o) {
-         now_sent(o, 1, VoteRequest{VoteKind::pre_vote, at(1, 2)}, 2);
-       }},
+       [&](Observed& o) { now_sent(o, 1, VoteRequest{VoteKind::election, at(1, 2)}, 2); }},
+      {"", [&](Observed& o) { now_sent(o, 1, VoteRequest{VoteKind::pre_vote, at(1, 2)}, 2); }},
       {"INV-MESSAGE-NOT-ABOVE-TERM",
-       [&](Observed& o) {
-         now_sent(o, 1, VoteRequest{VoteKind::pre_vote, at(1, 2)}, 3);
-       }},
+       [&](Observed& o) { now_sent(o, 1, VoteRequest{VoteKind::pre_vote, at(1, 2)}, 3); }},
       {"INV-ONLY-LEADERS-LEAD", [&](Observed& o) { now_sent(o, 1, HeartbeatRequest{}); }},
       {"INV-ONLY-LEADERS-LEAD", [&](Observed& o) { now_sent(o, 1, TimeoutNow{}); }},
       {"INV-ONLY-LEADERS-LEAD", [&](Observed& o) { now_sent(o, 1, AppendRequest{}); }},
@@ -904,9 +878,7 @@ TEST_CASE("A promise that the write does not make true is noticed", "[testing][i
          o.take(o.ready({}, {late}));
        }},
       {"INV-ACKNOWLEDGED-IS-WRITTEN",
-       [&](Observed& o) {
-         promise(o, 2, AppendResponse{Index{3}, std::nullopt});
-       }},
+       [&](Observed& o) { promise(o, 2, AppendResponse{Index{3}, std::nullopt}); }},
   });
 }
 

@@ -122,16 +122,14 @@ TEST_CASE("There is a limit to the names that are looked up at a time", "[transp
 
 TEST_CASE("What a lookup says that is no address is an error that names the host",
           "[transport][names]") {
-  const NameLookup look_up =
-      GENERATE(NameLookup([](const std::string&) { return std::vector<std::string>(); }),
-               NameLookup([](const std::string&) {
-                 return std::vector<std::string>{"10.0.0.2", "x"};
-               }),
-               NameLookup([](const std::string&) { return Error(Errc::not_found); }),
-               NameLookup([](const std::string&) -> Result<std::vector<std::string>> {
-                 throw std::runtime_error("no");
-               }),
-               NameLookup([](const std::string&) -> Result<std::vector<std::string>> { throw 1; }));
+  const NameLookup look_up = GENERATE(
+      NameLookup([](const std::string&) { return std::vector<std::string>(); }),
+      NameLookup([](const std::string&) { return std::vector<std::string>{"10.0.0.2", "x"}; }),
+      NameLookup([](const std::string&) { return Error(Errc::not_found); }),
+      NameLookup([](const std::string&) -> Result<std::vector<std::string>> {
+        throw std::runtime_error("no");
+      }),
+      NameLookup([](const std::string&) -> Result<std::vector<std::string>> { throw 1; }));
   Fixture fixture(look_up);
   const auto found = fixture.resolve("a.test");
   CHECK(found.error() == Errc::peer_unreachable);

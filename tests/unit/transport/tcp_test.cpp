@@ -284,16 +284,14 @@ TEST_CASE("A peer is reached under whichever of its URLs works", "[transport][tc
 TEST_CASE("A peer that moves is called at its new address", "[transport][tcp]") {
   TcpFixture fixture;
   const auto one = fixture.node(1);
-  one->run([&](Transport& transport) {
-    transport.set_peers({{NodeId{2}, {"http://127.0.0.1:1"}}});
-  });
+  one->run(
+      [&](Transport& transport) { transport.set_peers({{NodeId{2}, {"http://127.0.0.1:1"}}}); });
   const auto two = fixture.node(2);
   one->await("a report", [&] { return one->state_of(*two) == PeerState::refused; });
   one->set_peers({two.get()});
   one->await_connected(*two);
-  one->run([&](Transport& transport) {
-    transport.set_peers({{NodeId{2}, {"http://127.0.0.1:1"}}});
-  });
+  one->run(
+      [&](Transport& transport) { transport.set_peers({{NodeId{2}, {"http://127.0.0.1:1"}}}); });
   one->await("a report", [&] { return one->state_of(*two) == PeerState::refused; });
 }
 
@@ -337,9 +335,8 @@ TEST_CASE("A peer that advertises a new address is called there, and its move is
   const auto one = fixture.node(1);
   const auto two = advertising_node(fixture);
   const std::string url = two->peer_urls()[0];
-  one->run([&](Transport& transport) {
-    transport.set_peers({{NodeId{2}, {"http://127.0.0.1:1"}}});
-  });
+  one->run(
+      [&](Transport& transport) { transport.set_peers({{NodeId{2}, {"http://127.0.0.1:1"}}}); });
   two->set_peers({one.get()});
   one->await("the move", [&] {
     const auto reports = one->reports();
@@ -360,9 +357,8 @@ TEST_CASE("A caller's new address counts although it becomes a peer only after i
   two->set_peers({one.get()});
   two->await_connected(*one);
 
-  one->run([&](Transport& transport) {
-    transport.set_peers({{NodeId{2}, {"http://127.0.0.1:1"}}});
-  });
+  one->run(
+      [&](Transport& transport) { transport.set_peers({{NodeId{2}, {"http://127.0.0.1:1"}}}); });
 
   one->await_connected(*two);
   CHECK_FALSE(two->was_reported(*one, PeerState::disconnected, Errc::peer_unreachable));
@@ -378,9 +374,8 @@ TEST_CASE("A connection goes back to the peer's recorded address when that answe
   one->await_connected(*two);
   two->await_connected(*one);
 
-  one->run([&](Transport& transport) {
-    transport.set_peers({{NodeId{2}, {two->peer_urls()[1]}}});
-  });
+  one->run(
+      [&](Transport& transport) { transport.set_peers({{NodeId{2}, {two->peer_urls()[1]}}}); });
   one->await("the change of connection", [&] {
     return one->was_reported(*two, PeerState::disconnected, Errc::peer_unreachable);
   });

@@ -183,8 +183,7 @@ void send_deferred(const ServiceContext& context,
 
 template <class Call>
 void write(const ServiceContext& context, Command& command, const std::shared_ptr<Call>& call) {
-  propose(
-      context, command, call, [call] { call->finish(); }, send_deferred);
+  propose(context, command, call, [call] { call->finish(); }, send_deferred);
 }
 
 void range(const ServiceContext& context, const std::shared_ptr<RangeCall>& call) {

@@ -12,8 +12,8 @@ namespace raftkit::testing {
 /// An option that a line of a plan, or a flag of raftkit-sim, turns on.
 struct SimLayout {
   std::string_view word;
-  bool SimScenario::*field;
-  bool SimulationOptions::*option;
+  bool SimScenario::* field;
+  bool SimulationOptions::* option;
 };
 inline constexpr std::array<SimLayout, 6> kSimLayouts = {{
     {"witness", &SimScenario::witness, &SimulationOptions::witness},
