@@ -5,7 +5,7 @@ list(JOIN raftkit_version_parts . raftkit_version_text)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/raftkit/version.hpp)
 set(raftkit_parent_version "${CMAKE_PROJECT_VERSION}")
 project(raftkit VERSION ${raftkit_version_text} LANGUAGES CXX
-        DESCRIPTION "Raft consensus for C++20 with etcd's configuration semantics")
+        DESCRIPTION "Raft consensus for C++23 with etcd's configuration semantics")
 if(NOT PROJECT_IS_TOP_LEVEL AND NOT raftkit_parent_version)  # project() has lent raftkit's version to the parent.
   foreach(part IN ITEMS "" _MAJOR _MINOR _PATCH _TWEAK)
     unset(CMAKE_PROJECT_VERSION${part} CACHE)
@@ -35,7 +35,7 @@ if(RAFTKIT_SHARED_LIBS OR (BUILD_SHARED_LIBS AND PROJECT_IS_TOP_LEVEL))
   add_compile_options(-fvisibility=default)
 endif()
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)

@@ -1,8 +1,8 @@
 raftkit_layer(base
   COMPONENT core
   SOURCES asio_check.cpp assert.cpp bytes.cpp digest_sources.cpp error.cpp event.cpp membership.cpp membership_change.cpp message.cpp
-          metric_names.cpp numbers.cpp protobuf_wire.cpp session_use.cpp sinks.cpp state_machine.cpp text/escapes.cpp text/host_port.cpp
-          text/lookalike.cpp text/percent.cpp text/text.cpp text/url.cpp utf8.cpp verdict.cpp witness_state_machine.cpp
+          metric_names.cpp numbers.cpp protobuf_wire.cpp session_use.cpp sinks.cpp state_machine.cpp text/escapes.cpp text/format.cpp
+          text/host_port.cpp text/lookalike.cpp text/percent.cpp text/text.cpp text/url.cpp utf8.cpp verdict.cpp witness_state_machine.cpp
   PUBLIC Boost::headers)
 if(raftkit_has_own_Boost)  # Boost's own build has an include directory for each of its libraries.
   foreach(library IN ITEMS asio beast crc nowide system)

@@ -104,7 +104,7 @@ function(raftkit_layer name)
   endif()
   add_library(raftkit::${name} ALIAS raftkit_${name})
   set_target_properties(raftkit_${name} PROPERTIES EXPORT_NAME ${name})
-  target_compile_features(raftkit_${name} PUBLIC cxx_std_20)
+  target_compile_features(raftkit_${name} PUBLIC cxx_std_23)
   target_include_directories(raftkit_${name}
     PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>
     PRIVATE ${PROJECT_SOURCE_DIR}/src)

@@ -1,0 +1,35 @@
+// Conversions between values and text, for the library and for kvstore.
+#pragma once
+
+#include <charconv>
+#include <concepts>
+#include <format>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace raftkit {
+
+namespace detail {
+[[nodiscard]] std::string vformat_text(std::string_view pattern, std::format_args arguments);
+}
+
+/// Does what std::format does, with the same checks at compile time. The formatting itself is
+/// compiled once, in the library, because it would cost each file about six seconds.
+template <class... Arguments>
+[[nodiscard]] std::string format_text(std::format_string<const Arguments&...> pattern,
+                                      const Arguments&... arguments) {
+  return detail::vformat_text(pattern.get(), std::make_format_args(arguments...));
+}
+
+/// Returns the number if the whole text is one and it fits. It accepts no space, `+` or `0x`.
+template <std::integral Number>
+[[nodiscard]] std::optional<Number> parse_number(std::string_view text, int base = 10) {
+  Number number = 0;
+  const char* const last = text.data() + text.size();
+  const auto [end, ec] = std::from_chars(text.data(), last, number, base);
+  if (ec != std::errc() || end != last) return std::nullopt;
+  return number;
+}
+
+}  // namespace raftkit
