@@ -26,7 +26,7 @@ LIMIT = (600, 1200)  # CPU seconds, and seconds by the clock
 
 
 def header(patch: pathlib.Path) -> dict[str, str]:
-    return dict(re.findall(r"^(\w+): (.*)", patch.read_text().partition("diff --git")[0], re.MULTILINE))
+    return dict(re.findall(r"^(\w+): (.*)", patch.read_text().partition("\n\n")[0], re.MULTILINE))
 
 
 def copy_sources() -> None:
