@@ -1,6 +1,9 @@
 // Small things done to option texts.
 #pragma once
 
+#include <array>
+#include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -30,5 +33,13 @@ inline constexpr struct Quoted {
 
 /// ASCII letters only; other bytes stay.
 [[nodiscard]] std::string lower_case(std::string_view text);
+
+/// An IPv6 address, or an IPv4 address in its IPv4-mapped form.
+using IpAddress = std::array<std::uint8_t, 16>;
+inline constexpr IpAddress kAnyIpv4Address = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
+inline constexpr std::size_t kIpv4Offset = 12;
+
+/// Returns nothing for a name, and for an address with brackets, a zone or leading zeros.
+[[nodiscard]] std::optional<IpAddress> parse_ip_address(std::string_view host);
 
 }  // namespace raftkit::config
