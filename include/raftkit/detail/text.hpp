@@ -32,4 +32,7 @@ template <std::integral Number>
   return number;
 }
 
+/// Replaces each escape such as `%2f` by its byte. Returns nothing if an escape is broken.
+[[nodiscard]] std::optional<std::string> percent_decoded(std::string_view text);
+
 }  // namespace raftkit

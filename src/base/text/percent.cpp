@@ -1,5 +1,23 @@
 #include "base/text/percent.hpp"
 
+#include "raftkit/detail/text.hpp"
+
+namespace raftkit {
+
+std::optional<std::string> percent_decoded(std::string_view text) {
+  std::string plain;
+  for (std::size_t at = 0; (at = text.find('%')) != std::string_view::npos;) {
+    const auto byte = parse_number<unsigned char>(text.substr(at + 1, 2), 16);
+    if (!byte || text.size() < at + 3) return std::nullopt;
+    plain.append(text.substr(0, at)) += static_cast<char>(*byte);
+    text.remove_prefix(at + 3);
+  }
+  plain += text;
+  return plain;
+}
+
+}  // namespace raftkit
+
 namespace raftkit::config {
 
 namespace {
@@ -17,28 +35,16 @@ bool is_host(UrlPart part) {
   return part == UrlPart::host || part == UrlPart::zone;
 }
 
-std::optional<unsigned> hex_digit(char character) {
-  if (character >= '0' && character <= '9') return static_cast<unsigned>(character - '0');
-  if (character >= 'a' && character <= 'f') return static_cast<unsigned>(character - 'a') + 10;
-  if (character >= 'A' && character <= 'F') return static_cast<unsigned>(character - 'A') + 10;
-  return std::nullopt;
+bool is_ascii(char character) {
+  return static_cast<unsigned char>(character) < 0x80;
 }
 
-// The character that the escape at the beginning of `text` stands for.
-std::optional<char> escaped_character(std::string_view text, UrlPart part) {
-  if (text.size() < 3) return std::nullopt;
-  const auto high = hex_digit(text[1]);
-  const auto low = hex_digit(text[2]);
-  if (!high || !low) return std::nullopt;
-  const auto character = static_cast<char>(*high << 4U | *low);
-  const bool is_percent_sign = character == '%';
-  // A host may escape only bytes beyond ASCII (RFC 6874 adds the % before a zone); a zone only what
-  // could also stand unescaped, and blanks, which Windows puts into interface names.
-  if (part == UrlPart::host && *high < 8 && !is_percent_sign) return std::nullopt;
-  if (part == UrlPart::zone && !is_percent_sign && character != ' ' &&
-      must_escape(character, UrlPart::host))
-    return std::nullopt;
-  return character;
+// A host may escape only bytes beyond ASCII (RFC 6874 adds the % before a zone); a zone only what
+// could also stand unescaped, and blanks, which Windows puts into interface names.
+bool may_escape(char character, UrlPart part) {
+  if (character == '%') return true;
+  if (part == UrlPart::host) return !is_ascii(character);
+  return character == ' ' || !must_escape(character, part);
 }
 
 }  // namespace
@@ -58,14 +64,10 @@ bool must_escape(char character, UrlPart part) {
 }
 
 std::string escape(std::string_view text, UrlPart part) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
   std::string result;
   for (const char character : text) {
     if (must_escape(character, part)) {
-      const auto byte = static_cast<unsigned char>(character);
-      result += '%';
-      result += digits[byte >> 4U];
-      result += digits[byte & 0xfU];
+      result += format_text("%{:02X}", static_cast<unsigned char>(character));
     } else {
       result += character;
     }
@@ -74,21 +76,16 @@ std::string escape(std::string_view text, UrlPart part) {
 }
 
 std::optional<std::string> unescape(std::string_view text, UrlPart part) {
-  std::string result;
-  while (!text.empty()) {
-    if (text.front() == '%') {
-      const auto character = escaped_character(text, part);
-      if (!character) return std::nullopt;
-      result += *character;
-      text.remove_prefix(3);
-      continue;
-    }
-    const bool is_ascii = static_cast<unsigned char>(text.front()) < 0x80;
-    if (is_host(part) && is_ascii && must_escape(text.front(), part)) return std::nullopt;
-    result += text.front();
-    text.remove_prefix(1);
+  auto plain = percent_decoded(text);
+  if (!plain || !is_host(part)) return plain;
+  for (const char character : *plain) {
+    const bool is_escaped = text.front() == '%';
+    text.remove_prefix(is_escaped ? 3 : 1);
+    if (is_escaped ? !may_escape(character, part)
+                   : is_ascii(character) && must_escape(character, part))
+      return std::nullopt;
   }
-  return result;
+  return plain;
 }
 
 }  // namespace raftkit::config

@@ -6,7 +6,7 @@
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
 
-#include "transport/parse_number.hpp"
+#include "raftkit/detail/text.hpp"
 
 namespace raftkit::transport {
 
@@ -49,20 +49,7 @@ std::optional<std::string> path_in(std::string_view target) {
     target.remove_prefix(std::min(target.find_first_of("/?"), target.size()));
     if (!target.starts_with('/')) return "/";
   }
-  target = target.substr(0, target.find_first_of("?#"));
-  std::string path;
-  while (!target.empty()) {
-    if (target.front() != '%') {
-      path.push_back(target.front());
-      target.remove_prefix(1);
-      continue;
-    }
-    const auto code = parse_number<unsigned char>(target.substr(1, 2), 16);
-    if (!code || target.size() < 3) return std::nullopt;
-    path.push_back(static_cast<char>(*code));
-    target.remove_prefix(3);
-  }
-  return path;
+  return percent_decoded(target.substr(0, target.find_first_of("?#")));
 }
 
 void append_headers(std::string& text, const HttpHeaders& headers) {
