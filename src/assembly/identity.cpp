@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <random>
 #include <string_view>
+
+#include "raftkit/detail/text.hpp"
 
 #include "transport/url.hpp"
 #include "wire/crc32c.hpp"
@@ -51,9 +52,7 @@ std::string_view take_value(std::string_view& text, std::string_view key) {
 }
 
 std::uint64_t from_hex(std::string_view digits) {
-  std::uint64_t value = 0;
-  const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), value, 16);
-  return parsed.ec == std::errc() && parsed.ptr == digits.data() + digits.size() ? value : 0;
+  return parse_number<std::uint64_t>(digits, 16).value_or(0);
 }
 
 std::vector<Member> take_founders(std::string_view& text) {

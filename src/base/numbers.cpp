@@ -1,6 +1,7 @@
 #include <array>
 #include <charconv>
 
+#include "raftkit/detail/text.hpp"
 #include "raftkit/types.hpp"
 
 namespace raftkit {
@@ -21,11 +22,8 @@ std::string to_string(NodeId node) {
   return to_hex(node.value);
 }
 std::optional<NodeId> parse_node_id(std::string_view text) {
-  NodeId node;
-  const char* const end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data(), end, node.value, 16);
-  if (parsed.ec != std::errc{} || parsed.ptr != end || node.value == 0) return std::nullopt;
-  return node;
+  const NodeId node{parse_number<std::uint64_t>(text, 16).value_or(0)};
+  return node.value == 0 ? std::nullopt : std::optional(node);
 }
 std::string to_string(ClusterId cluster) {
   return to_hex(cluster.value);

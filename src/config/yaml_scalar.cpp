@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cmath>
 #include <optional>
+
+#include "raftkit/detail/text.hpp"
 
 #include "config/go_values.hpp"
 
@@ -34,11 +35,9 @@ std::optional<double> parse_real(std::string_view text) {
   if (is_negative || text.starts_with('+')) text.remove_prefix(1);
   const bool starts_like_one =
       !text.empty() && (text.front() == '.' || (text.front() >= '0' && text.front() <= '9'));
-  double number = 0;
-  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
-  const bool is_all_read = parsed.ec == std::errc{} && parsed.ptr == text.data() + text.size();
-  if (!starts_like_one || !is_all_read) return std::nullopt;
-  return is_negative ? -number : number;
+  const auto number = parse_number<double>(text);
+  if (!starts_like_one || !number) return std::nullopt;
+  return is_negative ? -*number : *number;
 }
 
 // etcd turns the file into JSON, where 5.0 and 5 are the same.

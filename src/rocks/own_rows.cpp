@@ -3,8 +3,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <string_view>
+
+#include "raftkit/detail/text.hpp"
 
 namespace raftkit::rocks {
 
@@ -66,7 +67,7 @@ Result<Base> read_base(const OpenDatabase& database,
   Base base{.index = {}, .has_format_2 = text.ends_with(kMarkOfFormat2)};
   base.has_journal = base.has_format_2 || text.ends_with(kJournalMark);
   if (base.has_journal) text.pop_back();
-  std::from_chars(text.data(), std::to_address(text.end()), base.index.value);
+  base.index.value = parse_number<std::uint64_t>(text).value_or(0);
   if (text == to_string(base.index)) return base;
   return Error(
       Errc::not_supported,

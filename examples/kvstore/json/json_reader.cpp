@@ -12,6 +12,8 @@
 #include <utility>
 #include <vector>
 
+#include "raftkit/detail/text.hpp"
+
 #include "encoding/base64.hpp"
 #include "json/json.hpp"
 #include "json/json_scanner.hpp"
@@ -47,14 +49,6 @@ void put_bytes(const FieldDescriptor& field, std::string_view bytes, std::string
   out += bytes;
 }
 
-template <class Number>
-std::optional<Number> parse_whole(std::string_view text) {
-  Number number{};
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, number);
-  return error == std::errc() && stop == end ? std::optional(number) : std::nullopt;
-}
-
 /// Whether `text` is a number, even one that fits no type.
 bool is_number(std::string_view text) {
   double number = 0;
@@ -67,9 +61,9 @@ bool is_number(std::string_view text) {
 template <class Integer>
 std::optional<std::uint64_t> parse_integer(std::string_view text) {
   using Limits = std::numeric_limits<Integer>;
-  auto integer = parse_whole<Integer>(text);
+  auto integer = raftkit::parse_number<Integer>(text);
   if (!integer && text.find_first_of(".eE") != text.npos) {
-    const auto real = parse_whole<double>(text);
+    const auto real = raftkit::parse_number<double>(text);
     if (real && std::trunc(*real) == *real && *real >= static_cast<double>(Limits::min()) &&
         *real < std::ldexp(1.0, Limits::digits))
       integer = static_cast<Integer>(*real);
@@ -202,7 +196,7 @@ class RequestReader {
   /// Go accepts an array of numbers in place of base64.
   bool read_byte(std::string& out) {
     const auto number = in_.take_scalar();
-    const auto byte = number ? parse_whole<std::uint8_t>(number->text) : std::nullopt;
+    const auto byte = number ? raftkit::parse_number<std::uint8_t>(number->text) : std::nullopt;
     if (!byte) return expected("a number from 0 to 255");
     out += static_cast<char>(*byte);
     return true;

@@ -1,12 +1,13 @@
 #include "json/json_scanner.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <iterator>
 #include <utility>
 
 #include <boost/nowide/utf/utf.hpp>
+
+#include "raftkit/detail/text.hpp"
 
 namespace kvstore::json {
 
@@ -98,10 +99,7 @@ std::optional<std::uint16_t> Scanner::code_unit_at(std::size_t position) const {
   constexpr int hexadecimal = 16;
   const std::string_view escape = text_.substr(position, kCodeUnitLength);
   if (escape.size() < kCodeUnitLength || !escape.starts_with("\\u")) return std::nullopt;
-  std::uint16_t unit = 0;
-  const char* const end = escape.data() + escape.size();
-  if (std::from_chars(escape.data() + 2, end, unit, hexadecimal).ptr != end) return std::nullopt;
-  return unit;
+  return raftkit::parse_number<std::uint16_t>(escape.substr(2), hexadecimal);
 }
 
 }  // namespace kvstore::json

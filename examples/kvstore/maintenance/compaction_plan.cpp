@@ -1,7 +1,6 @@
 #include "maintenance/compaction_plan.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cstddef>
 #include <deque>
 #include <span>
@@ -9,6 +8,7 @@
 
 #include "raftkit/config.hpp"
 #include "raftkit/crc32c.hpp"
+#include "raftkit/detail/text.hpp"
 
 #include "mvcc/records.hpp"
 
@@ -24,12 +24,9 @@ namespace {
 // Below it the plan would do nothing else.
 constexpr std::chrono::milliseconds kShortestTime{100};
 
-std::optional<std::int64_t> parse_number(const std::string& text) {
-  std::int64_t number = 0;
-  const char* const end = text.data() + text.size();
-  const auto read = std::from_chars(text.data(), end, number);
-  if (read.ec != std::errc() || read.ptr != end || number < 0) return std::nullopt;
-  return number;
+std::optional<std::int64_t> parse_count(const std::string& text) {
+  const auto number = raftkit::parse_number<std::int64_t>(text);
+  return number >= 0 ? number : std::nullopt;
 }
 
 std::string checksum_of_samples(std::string_view bytes) {
@@ -120,7 +117,7 @@ class ByRevision final : public CompactionPlan {
 
 Result<Retention> parse_time(const std::string& text) {
   Retention retention;
-  if (const auto hours = parse_number(text)) {
+  if (const auto hours = parse_count(text)) {
     constexpr auto most = std::chrono::duration_cast<std::chrono::hours>(nanoseconds::max());
     if (*hours <= most.count()) {
       retention.time = std::chrono::hours(*hours);
@@ -145,7 +142,7 @@ Result<Retention> parse_retention(const std::string& mode, const std::string& gi
     return Error(Errc::invalid_option,
                  "--auto-compaction-mode=" + mode + " must be periodic or revision");
   }
-  const auto revisions = parse_number(text);
+  const auto revisions = parse_count(text);
   if (revisions) return Retention{.time = {}, .revisions = *revisions};
   return Error(
       Errc::invalid_option,

@@ -1,11 +1,11 @@
 #include "migration/etcd_wal.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <span>
 
 #include "raftkit/crc32c.hpp"
+#include "raftkit/detail/text.hpp"
 
 #include "backup/progress_timer.hpp"
 #include "migration/wire_fields.hpp"
@@ -29,10 +29,7 @@ enum class RecordType : std::uint64_t { metadata = 1, entry = 2, state = 3, crc 
 /// A name consists of the sequence number and the first index, each as 16 hexadecimal digits.
 std::optional<std::uint64_t> sequence_of(const std::string& name) {
   if (name.size() != 37 || name[16] != '-' || !name.ends_with(".wal")) return std::nullopt;
-  std::uint64_t sequence = 0;
-  const char* const end = name.data() + 16;
-  if (std::from_chars(name.data(), end, sequence, 16).ptr != end) return std::nullopt;
-  return sequence;
+  return raftkit::parse_number<std::uint64_t>(name.substr(0, 16), 16);
 }
 
 /// Splits one file into records.

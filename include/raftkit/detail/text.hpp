@@ -23,11 +23,13 @@ template <class... Arguments>
 }
 
 /// Returns the number if the whole text is one and it fits. It accepts no space, `+` or `0x`.
-template <std::integral Number>
-[[nodiscard]] std::optional<Number> parse_number(std::string_view text, int base = 10) {
+/// An integer may be given a base, which is 10 otherwise.
+template <class Number>
+[[nodiscard]] std::optional<Number> parse_number(std::string_view text,
+                                                 std::same_as<int> auto... base) {
   Number number = 0;
   const char* const last = text.data() + text.size();
-  const auto [end, ec] = std::from_chars(text.data(), last, number, base);
+  const auto [end, ec] = std::from_chars(text.data(), last, number, base...);
   if (ec != std::errc() || end != last) return std::nullopt;
   return number;
 }

@@ -1,9 +1,9 @@
 #include <algorithm>
-#include <charconv>
 #include <limits>
 #include <optional>
 
 #include "raftkit/config_url.hpp"
+#include "raftkit/detail/text.hpp"
 
 #include "base/text/percent.hpp"
 #include "base/text/text.hpp"
@@ -175,13 +175,10 @@ Result<Url> Url::parse(std::string_view text) {
 }
 
 Result<std::uint16_t> Url::port_number() const {
-  std::uint16_t number = 0;
-  const std::string& digits = port();
-  const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  if (!digits.empty() && parsed.ec != std::errc{})
-    return refused(text_,
-                   "has a port above " + std::to_string(std::numeric_limits<std::uint16_t>::max()));
-  return number;
+  if (const auto number = parse_number<std::uint16_t>(port().empty() ? "0" : port()))
+    return *number;
+  return refused(text_,
+                 "has a port above " + std::to_string(std::numeric_limits<std::uint16_t>::max()));
 }
 
 Result<std::vector<Url>> parse_url_list(std::string_view text) {

@@ -1,9 +1,9 @@
 // The snapshot stores of a host's groups, in directories that are created on first use.
 #include <algorithm>
-#include <charconv>
 #include <mutex>
 #include <utility>
 
+#include "raftkit/detail/text.hpp"
 #include "raftkit/file_snapshot.hpp"
 #include "raftkit/group_stores.hpp"
 
@@ -136,8 +136,7 @@ Result<std::vector<GroupId>> list_group_directories(Disk& disk, const std::strin
   if (!names) return names.error();
   std::vector<GroupId> groups;
   for (const std::string& name : *names) {
-    GroupId group;
-    std::from_chars(name.data(), name.data() + name.size(), group.value);
+    const GroupId group{parse_number<std::uint64_t>(name).value_or(0)};
     if (std::to_string(group.value) == name) groups.push_back(group);
   }
   std::sort(groups.begin(), groups.end());

@@ -1,9 +1,9 @@
 // The part of FileSnapshots that replaces a directory. Each restore makes the next directory
 // state-N, and the one with the highest number holds the state.
 #include <algorithm>
-#include <charconv>
 #include <set>
 
+#include "raftkit/detail/text.hpp"
 #include "raftkit/file_snapshot.hpp"
 
 #include "storage/disk/path.hpp"
@@ -27,8 +27,7 @@ std::set<std::uint64_t> generations_among(const std::vector<std::string>& names)
   for (const std::string_view name : names) {
     if (!name.starts_with(kGenerationPrefix)) continue;
     const std::string_view digits = name.substr(kGenerationPrefix.size());
-    std::uint64_t number = 0;
-    std::from_chars(digits.data(), std::to_address(digits.end()), number);
+    const auto number = parse_number<std::uint64_t>(digits).value_or(0);
     if (name == generation_name(number)) numbers.insert(number);  // not an operator's state-1.old
   }
   return numbers;

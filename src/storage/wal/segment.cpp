@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "raftkit/detail/text.hpp"
+
 #include "base/full_disk.hpp"
 #include "storage/encoding.hpp"
 #include "wire/crc32c.hpp"
@@ -143,12 +145,8 @@ std::string segment_name(std::uint64_t sequence) {
 }
 
 std::optional<std::uint64_t> sequence_of(std::string_view name) {
-  std::uint64_t sequence = 0;
-  const char* begin = name.data();
-  if (name.size() != kDigits + kSuffix.size() || !name.ends_with(kSuffix)) return std::nullopt;
-  if (std::from_chars(begin, begin + kDigits, sequence, 16).ptr != begin + kDigits)
-    return std::nullopt;
-  return segment_name(sequence) == name ? std::optional(sequence) : std::nullopt;
+  const auto sequence = parse_number<std::uint64_t>(name.substr(0, kDigits), 16);
+  return sequence && segment_name(*sequence) == name ? sequence : std::nullopt;
 }
 
 std::string unfinished_path_of(const std::string& directory, const SegmentId& segment) {

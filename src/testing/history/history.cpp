@@ -9,6 +9,8 @@
 #include <set>
 #include <stdexcept>
 
+#include "raftkit/detail/text.hpp"
+
 #include "base/text/escapes.hpp"
 #include "transport/http/json.hpp"
 
@@ -80,12 +82,10 @@ class Line {
     if (found == nullptr) return std::nullopt;
     std::string digits = found->is_string() ? found->get<std::string>() : found->type_name();
     if (found->is_number()) digits = found->dump();
-    std::uint64_t number = 0;
-    const char* const last = digits.data() + digits.size();
-    const auto [end, code] = std::from_chars(digits.data(), last, number, base);
-    if (code != std::errc() || end != last)
+    const auto number = parse_number<std::uint64_t>(digits, base);
+    if (!number)
       refuse("\"" + std::string(name) + "\" must be a whole number, not '" + digits + "'");
-    return number;
+    return number.value_or(0);
   }
   [[nodiscard]] std::uint64_t number(std::string_view name, int base = 10) const {
     const auto found = maybe_number(name, base);

@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <iterator>
 
+#include "raftkit/detail/text.hpp"
+
 #include "transport/http/json.hpp"
-#include "transport/parse_number.hpp"
 #include "transport/remote_error.hpp"
 #include "transport/url.hpp"
 

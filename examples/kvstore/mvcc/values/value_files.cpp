@@ -1,10 +1,10 @@
 #include "mvcc/values/value_files.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <system_error>
 
 #include "raftkit/crc32c.hpp"
+#include "raftkit/detail/text.hpp"
 
 namespace kvstore::mvcc {
 
@@ -34,10 +34,9 @@ std::string FileKind::path(const std::string& directory, std::uint32_t number) c
 std::optional<std::uint32_t> FileKind::number_of(std::string_view file_name) const {
   if (!file_name.ends_with(suffix)) return std::nullopt;
   const std::string_view digits = file_name.substr(0, file_name.size() - suffix.size());
-  std::uint32_t number = 0;
-  const bool is_number = std::from_chars(digits.begin(), digits.end(), number).ec == std::errc();
+  const auto number = raftkit::parse_number<std::uint32_t>(digits).value_or(0);
   // Only the exact name counts: a copy such as "000007 (1).val" is not file 7.
-  if (!is_number || number == 0 || path("", number).substr(1) != file_name) return std::nullopt;
+  if (number == 0 || path("", number).substr(1) != file_name) return std::nullopt;
   return number;
 }
 
