@@ -2,6 +2,7 @@
 
 #include <sstream>
 
+#include "raftkit/detail/text.hpp"
 #include "raftkit/storage.hpp"
 
 #include "assembly/data_directory.hpp"
@@ -127,15 +128,13 @@ Result<void> save_commands(storage::Disk& disk,
                            const std::string& path,
                            LogStorage& log,
                            const LogRange& range) {
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string text;
   auto read =
       driver::for_each_entry(log, range.group, range.first, range.last, [&](const Entry& entry) {
         if (entry.type != EntryType::normal || entry.payload.empty()) return Result<void>();
         text += to_string(entry.id.index) + " " + to_string(entry.id.term) + " ";
         for (const std::byte each : entry.payload.span())
-          text += {digits[std::to_integer<std::size_t>(each) / 16],
-                   digits[std::to_integer<std::size_t>(each) % 16]};
+          text += format_text("{:02x}", std::to_integer<unsigned>(each));
         text += '\n';
         return Result<void>();
       });

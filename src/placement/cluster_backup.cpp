@@ -6,6 +6,7 @@
 #include "raftkit/crc32c.hpp"
 #include "raftkit/detail/answer.hpp"
 #include "raftkit/detail/awaited.hpp"
+#include "raftkit/detail/text.hpp"
 
 #include "config/digest.hpp"
 #include "placement/placement.hpp"
@@ -41,8 +42,7 @@ Result<std::string> hash_of_file(storage::Disk& disk, const std::string& path) {
   if (!hash) return hash.error();
   std::string digits;
   for (const char each : *hash)
-    digits += {kHashDigits[static_cast<unsigned char>(each) / 16U],
-               kHashDigits[static_cast<unsigned char>(each) % 16U]};
+    digits += format_text("{:02x}", static_cast<unsigned char>(each));
   return digits;
 }
 

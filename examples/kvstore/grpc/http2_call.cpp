@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "raftkit/detail/text.hpp"
+
 namespace kvstore::http2 {
 
 namespace {
@@ -21,14 +23,12 @@ const std::array kResponseFields = {constant_field(":status", "200"),
                                     constant_field("content-type", "application/grpc")};
 
 std::string percent_encoded(std::string_view text) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
   std::string encoded;
   for (const char character : text) {
     if (character >= ' ' && character <= '~' && character != '%') {
       encoded += character;
     } else {
-      const auto byte = static_cast<std::uint8_t>(character);
-      encoded += {'%', digits[byte >> 4], digits[byte & 15]};
+      encoded += raftkit::format_text("%{:02X}", static_cast<std::uint8_t>(character));
     }
   }
   return encoded;

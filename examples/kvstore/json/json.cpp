@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "raftkit/detail/text.hpp"
+
 #include "json/json_scanner.hpp"
 
 namespace kvstore::json {
@@ -32,14 +34,13 @@ std::string_view take_object(std::string_view& text) {
 }
 
 std::string string_literal(const std::string& text) {
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string made = "\"";
   for (const char character : valid_utf8(text)) {
     const auto byte = static_cast<unsigned char>(character);
     if (character == '"' || character == '\\') {
       made += {'\\', character};
     } else if (byte < ' ') {
-      made += {'\\', 'u', '0', '0', digits[byte >> 4], digits[byte & 15]};
+      made += raftkit::format_text("\\u{:04x}", byte);
     } else {
       made += character;
     }

@@ -1,7 +1,8 @@
 #include "metrics/member_metrics.hpp"
 
 #include <limits>
-#include <sstream>
+
+#include "raftkit/types.hpp"
 
 #include "platform/inodes.hpp"
 #include "rpc/alarms.hpp"
@@ -9,12 +10,6 @@
 namespace kvstore {
 
 namespace {
-
-std::string hexadecimal(std::uint64_t id) {
-  std::ostringstream text;
-  text << std::hex << id;
-  return text.str();
-}
 
 double count_keys(const ServiceContext& context) {
   const auto view = context.state_machine.view();
@@ -77,7 +72,7 @@ void add_identity_metrics(raftkit::Metrics& metrics,
   metrics.gauge({"etcd_server_id",
                  "Server or member ID in hexadecimal format. 1 for 'server_id' label with current "
                  "ID.",
-                 {{"server_id", hexadecimal(replica.status().id.value)}}},
+                 {{"server_id", raftkit::to_hex(replica.status().id.value)}}},
                 one);
   metrics.gauge(
       {"etcd_server_is_learner", "Whether or not this member is a learner. 1 if is, 0 otherwise."},
@@ -107,15 +102,16 @@ void add_member_metrics(raftkit::Metrics& metrics, const ServiceContext& context
                 [&context] { return context.state_machine.is_restoring() ? 1.0 : 0.0; });
   const std::uint64_t self = context.replica.status().id.value;
   for (const auto kind : {etcdserverpb::NOSPACE, etcdserverpb::CORRUPT}) {
-    metrics.gauge(
-        {"etcd_debugging_server_alarms",
-         "1 while an alarm names this member or no member, and 0 otherwise.",
-         {{"server_id", hexadecimal(self)}, {"alarm_type", etcdserverpb::AlarmType_Name(kind)}}},
-        [&context, self, kind] {
-          const mvcc::Alarms alarms = alarms_of(context);
-          return alarms.contains({self, kind}) || alarms.contains({kNoMemberNamed, kind}) ? 1.0
-                                                                                          : 0.0;
-        });
+    metrics.gauge({"etcd_debugging_server_alarms",
+                   "1 while an alarm names this member or no member, and 0 otherwise.",
+                   {{"server_id", raftkit::to_hex(self)},
+                    {"alarm_type", etcdserverpb::AlarmType_Name(kind)}}},
+                  [&context, self, kind] {
+                    const mvcc::Alarms alarms = alarms_of(context);
+                    return alarms.contains({self, kind}) || alarms.contains({kNoMemberNamed, kind})
+                               ? 1.0
+                               : 0.0;
+                  });
   }
 }
 

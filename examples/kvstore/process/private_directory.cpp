@@ -1,8 +1,10 @@
 #include "process/private_directory.hpp"
 
 #include <filesystem>
-#include <sstream>
 #include <system_error>
+#include <utility>
+
+#include "raftkit/detail/text.hpp"
 
 namespace kvstore {
 
@@ -11,12 +13,10 @@ void warn_unless_private(const std::string& path, raftkit::LogSink& log) {
   std::error_code missing;
   const perms mode = std::filesystem::status(path, missing).permissions() & perms::all;
   if (missing || (mode & (perms::group_all | perms::others_all)) == perms::none) return;
-  std::ostringstream octal;
-  octal << std::showbase << std::oct << static_cast<unsigned>(mode);
   log.log(raftkit::LogLevel::warn,
           "directory_not_private",
           "other users can access this directory; restrict it with chmod 700",
-          {{"directory", path}, {"mode", octal.str()}});
+          {{"directory", path}, {"mode", raftkit::format_text("{:#o}", std::to_underlying(mode))}});
 }
 
 }  // namespace kvstore

@@ -1,8 +1,6 @@
 #include "server/http1_reply.hpp"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
 #include <sstream>
 #include <utility>
 #include <vector>
@@ -11,6 +9,8 @@
 #include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/message.hpp>
 #include <boost/beast/http/write.hpp>
+
+#include "raftkit/types.hpp"
 
 #include "server/http_routes.hpp"
 
@@ -29,10 +29,7 @@ constexpr std::string_view kLineEnd = "\r\n";
 constexpr std::string_view kLastChunk = "0\r\n\r\n";
 
 std::string chunk_head(std::size_t size) {
-  constexpr int hexadecimal = 16;
-  std::array<char, hexadecimal> digits{};
-  const auto made = std::to_chars(digits.begin(), digits.end(), size, hexadecimal);
-  return std::string(digits.begin(), made.ptr).append(kLineEnd);
+  return raftkit::to_hex(size).append(kLineEnd);
 }
 
 }  // namespace

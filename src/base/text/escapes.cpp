@@ -1,26 +1,14 @@
 #include "base/text/escapes.hpp"
 
+#include <cstdint>
+
+#include "raftkit/detail/text.hpp"
+
 #include "base/utf8.hpp"
 
 namespace raftkit::base {
 
 namespace {
-
-void append_byte(std::string& line, char character) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  if (character == '\n') {
-    line += "\\n";
-  } else if (character == '\t') {
-    line += "\\t";
-  } else if (is_control(character)) {
-    const auto byte = static_cast<unsigned char>(character);
-    line += "\\u00";
-    line += digits[byte >> 4U];
-    line += digits[byte & 0xfU];
-  } else {
-    line += character;
-  }
-}
 
 /// Terminals also act on the C1 controls, and on the characters that reverse the order of text.
 bool is_unprintable(char32_t number) {
@@ -29,17 +17,18 @@ bool is_unprintable(char32_t number) {
 }
 
 void append_text(std::string& line, std::string_view text, bool is_quoted) {
-  constexpr std::string_view digits = "0123456789abcdef";
   while (!text.empty()) {
     const std::string_view character = take_character(text);
-    if (character.size() == 1) {
-      if (is_quoted && (character == "\"" || character == "\\")) line += '\\';
-      append_byte(line, character.front());
-    } else if (const char32_t number = first_character(character); is_unprintable(number)) {
-      line += "\\u";
-      for (const unsigned shift : {12U, 8U, 4U, 0U})
-        line += digits[(number >> shift) & 0xfU];
+    const bool is_byte = character.size() == 1;
+    if (character == "\n") {
+      line += "\\n";
+    } else if (character == "\t") {
+      line += "\\t";
+    } else if (is_byte ? is_control(character.front())
+                       : is_unprintable(first_character(character))) {
+      line += format_text("\\u{:04x}", std::uint32_t{first_character(character)});
     } else {
+      if (is_quoted && (character == "\"" || character == "\\")) line += '\\';
       line += character;
     }
   }

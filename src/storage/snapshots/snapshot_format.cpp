@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include "raftkit/detail/text.hpp"
+
 #include "base/protobuf_wire.hpp"
 #include "storage/disk/path.hpp"
 #include "storage/encoding.hpp"
@@ -20,11 +22,6 @@ constexpr std::size_t kCrcBytes = 4;
 constexpr std::size_t kChunkHeaderBytes = 4 + kCrcBytes;
 constexpr std::size_t kEndBytes = 4 + kCrcBytes + 8;
 constexpr std::uint32_t kGroupField = 100;  // No field of a Membership may get this number.
-
-std::string padded_hex(std::uint64_t value) {
-  const std::string digits = to_hex(value);
-  return std::string(16 - digits.size(), '0') + digits;
-}
 
 std::string encode_members(const Membership& members, std::optional<GroupId> group) {
   std::string bytes(encode(members).view());
@@ -59,7 +56,7 @@ std::string encoded_end(std::uint32_t header_crc, std::uint64_t total) {
 }  // namespace
 
 std::string snapshot_file_name(const EntryId& last) {
-  return padded_hex(last.term.value) + "-" + padded_hex(last.index.value) + std::string(kSuffix);
+  return format_text("{:016x}-{:016x}{}", last.term.value, last.index.value, kSuffix);
 }
 
 bool is_snapshot_file_name(std::string_view name) {

@@ -1,7 +1,6 @@
 #include "storage/wal/segment.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <functional>
 #include <queue>
 #include <utility>
@@ -138,10 +137,7 @@ class RestSearch {
 }  // namespace
 
 std::string segment_name(std::uint64_t sequence) {
-  std::array<char, kDigits> digits{};
-  const auto end = std::to_chars(digits.data(), digits.data() + digits.size(), sequence, 16).ptr;
-  const std::string number(digits.data(), end);
-  return std::string(kDigits - number.size(), '0') + number + std::string(kSuffix);
+  return format_text("{:0{}x}{}", sequence, kDigits, kSuffix);
 }
 
 std::optional<std::uint64_t> sequence_of(std::string_view name) {

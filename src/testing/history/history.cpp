@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <istream>
 #include <map>
 #include <ostream>
@@ -10,6 +9,7 @@
 #include <stdexcept>
 
 #include "raftkit/detail/text.hpp"
+#include "raftkit/types.hpp"
 
 #include "base/text/escapes.hpp"
 #include "transport/http/json.hpp"
@@ -23,13 +23,6 @@ using Outcome = HistoryOperation::Outcome;
 
 constexpr std::array<std::string_view, 3> kOutcomes = {"ok", "fail", "unknown"};
 constexpr std::array<std::string_view, 2> kModels = {"none", "list"};
-
-/// As text: a number of 64 bits does not survive most readers of JSON.
-std::string hex(std::uint64_t number) {
-  std::array<char, 16> digits{};
-  const auto end = std::to_chars(digits.begin(), digits.end(), number, 16).ptr;
-  return {digits.begin(), end};
-}
 
 std::string or_null(const std::optional<std::uint64_t>& number) {
   return number ? std::to_string(*number) : "null";
@@ -47,7 +40,8 @@ void write(std::ostream& out, const History& history, const HistoryOperation& ea
   }
   out << R"(},"out":)";
   if (each.output) {
-    out << R"({"length":)" << each.output->length << R"(,"hash":")" << hex(each.output->hash)
+    // The hash is a text, because a number of 64 bits does not survive most readers of JSON.
+    out << R"({"length":)" << each.output->length << R"(,"hash":")" << to_hex(each.output->hash)
         << R"("})";
   } else {
     out << "null";
@@ -239,7 +233,7 @@ void write_history(std::ostream& out, const History& history) {
   out << R"({"type":"header","v":1,"model":")"
       << kModels.at(static_cast<std::size_t>(history.model)) << R"(","seed":")" << history.seed
       << R"(","nodes":)" << history.nodes << R"(,"clock":"ns-since-start","args":)"
-      << base::json_string(history.reproduce) << R"(,"trace":")" << hex(history.trace_hash)
+      << base::json_string(history.reproduce) << R"(,"trace":")" << to_hex(history.trace_hash)
       << R"(","end":)" << history.end << R"(,"failure":)"
       << (history.failure ? base::json_string(*history.failure) : "null") << "}\n";
   for (const HistoryOperation& each : history.operations)

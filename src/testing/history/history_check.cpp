@@ -2,8 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdio>
 #include <limits>
+
+#include "raftkit/detail/text.hpp"
 
 #include "testing/ddmin.hpp"
 
@@ -185,9 +186,7 @@ void check_positions(const History& history, HistoryFinding& finding) {
 }  // namespace
 
 std::string in_milliseconds(std::uint64_t nanoseconds, int decimals) {
-  std::array<char, 32> text{};
-  std::snprintf(text.data(), text.size(), "%.*f", decimals, static_cast<double>(nanoseconds) / 1e6);
-  return text.data();
+  return format_text("{:.{}f}", static_cast<double>(nanoseconds) / 1e6, decimals);
 }
 
 HistoryFinding check_history(const History& history) {

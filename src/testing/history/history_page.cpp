@@ -2,11 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdio>
 #include <ostream>
 #include <sstream>
 #include <string_view>
 #include <utility>
+
+#include "raftkit/detail/text.hpp"
 
 #include "base/text/escapes.hpp"
 #include "testing/history_page_template.hpp"
@@ -60,13 +61,7 @@ std::string or_null(const std::optional<std::uint64_t>& time) {
 }
 
 std::string describe(const ListValue& value) {
-  std::array<char, 64> text{};
-  std::snprintf(text.data(),
-                text.size(),
-                "length %llu (hash %llx)",
-                static_cast<unsigned long long>(value.length),
-                static_cast<unsigned long long>(value.hash));
-  return text.data();
+  return format_text("length {} (hash {:x})", value.length, value.hash);
 }
 
 /// `[`, each of `items` as `write` puts it, `]`.

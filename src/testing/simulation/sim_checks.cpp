@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "raftkit/detail/text.hpp"
+
 #include "base/verdict.hpp"
 #include "driver/peers/era.hpp"
 #include "driver/repair/log_repair.hpp"
@@ -27,14 +29,13 @@ bool is_pre_vote(const Message& message) {
 
 std::string quote(const Bytes& bytes) {
   constexpr std::size_t kMost = 80;
-  constexpr std::string_view kDigits = "0123456789abcdef";
   std::string text = "\"";
   for (const char byte : bytes.view().substr(0, kMost)) {
     const auto code = static_cast<unsigned char>(byte);
     if (code >= 0x20 && code < 0x7F && byte != '"' && byte != '\\') {
       text += byte;
     } else {
-      text += {'\\', 'x', kDigits[code >> 4U], kDigits[code & 0xFU]};
+      text += format_text("\\x{:02x}", code);
     }
   }
   return text + (bytes.size() > kMost ? "\"..." : "\"");

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "raftkit/detail/text.hpp"
+
 namespace kvstore::mvcc {
 
 raftkit::Error Damage::report(std::string what, std::string_view key) {
@@ -36,14 +38,13 @@ void Damage::forget(std::uint64_t count) {
 
 std::string quoted_key(std::string_view key) {
   constexpr std::size_t longest = 512;
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string text = "'";
   for (const char each : key.substr(0, longest)) {
     const auto byte = static_cast<unsigned char>(each);
     if (byte >= ' ' && byte <= '~' && byte != '\'' && byte != '\\') {
       text += each;
     } else {
-      text += {'\\', 'x', digits[byte / 16U], digits[byte % 16U]};
+      text += raftkit::format_text("\\x{:02x}", byte);
     }
   }
   return text + (key.size() > longest ? "'..." : "'");

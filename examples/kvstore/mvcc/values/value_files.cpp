@@ -25,10 +25,7 @@ Error ValueFiles::damaged(std::string_view key, const ValueRef& ref, const std::
 }
 
 std::string FileKind::path(const std::string& directory, std::uint32_t number) const {
-  constexpr std::size_t least_digits = 6;
-  std::string digits = std::to_string(number);
-  digits.insert(0, least_digits - std::min(least_digits, digits.size()), '0');
-  return directory + "/" + digits.append(suffix);
+  return raftkit::format_text("{}/{:06}{}", directory, number, suffix);
 }
 
 std::optional<std::uint32_t> FileKind::number_of(std::string_view file_name) const {

@@ -1,10 +1,10 @@
 #include "rpc/locks/lock_waiter.hpp"
 
-#include <array>
-#include <charconv>
 #include <utility>
 
 #include <boost/asio/dispatch.hpp>
+
+#include "raftkit/detail/text.hpp"
 
 #include "lease/request.hpp"
 #include "rpc/access.hpp"
@@ -25,9 +25,7 @@ constexpr std::int64_t kLeaseSeconds = 60;
 constexpr const char* kTransact = "/etcdserverpb.KV/Txn";
 
 std::string key_of(const std::string& name, std::int64_t lease) {
-  std::array<char, 17> digits{};  // with a sign
-  const auto written = std::to_chars(digits.data(), digits.data() + digits.size(), lease, 16);
-  return name + "/" + std::string(digits.data(), written.ptr);
+  return raftkit::format_text("{}/{:x}", name, lease);
 }
 
 /// Returns a request for the oldest or the newest key under `name`, by create revision.
