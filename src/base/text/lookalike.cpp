@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdint>
+
+#include "raftkit/detail/text.hpp"
 
 #include "base/utf8.hpp"
 
@@ -38,16 +41,11 @@ constexpr std::array<Lookalike, 26> kLookalikes = {{
     {0xff02, 0xff02, "\"", kQuote},   {0xff0d, 0xff0d, "-", kDash},
 }};
 
-const Lookalike* find(char32_t character) {
-  const auto* const found =
-      std::find_if(kLookalikes.begin(), kLookalikes.end(), [&](const Lookalike& lookalike) {
-        return lookalike.first <= character && character <= lookalike.last;
-      });
-  return found == kLookalikes.end() ? nullptr : found;
-}
-
 const Lookalike* find(std::string_view character) {
-  return character.size() < 2 ? nullptr : find(base::first_character(character));
+  if (character.size() < 2) return nullptr;
+  const char32_t number = base::first_character(character);
+  const auto* const found = std::ranges::lower_bound(kLookalikes, number, {}, &Lookalike::last);
+  return found != kLookalikes.end() && found->first <= number ? found : nullptr;
 }
 
 }  // namespace
@@ -66,19 +64,11 @@ std::string note_on_lookalike(std::string_view text) {
   while (!text.empty()) {
     const std::string_view character = base::take_character(text);
     if (const Lookalike* const lookalike = find(character))
-      return " (it contains " + std::string(lookalike->name) + ", U+" +
-             code_point(base::first_character(character)) + ")";
+      return format_text(" (it contains {}, U+{:04X})",
+                         lookalike->name,
+                         std::uint32_t{base::first_character(character)});
   }
   return {};
-}
-
-bool is_hard_to_see(char32_t character) {
-  const Lookalike* const lookalike = find(character);
-  const bool takes_no_ink =
-      lookalike != nullptr && (lookalike->typed.empty() || lookalike->typed == " ");
-  const bool is_control = character >= 0x80 && character < 0xa0;
-  const bool is_accent = character >= 0x300 && character < 0x370;
-  return takes_no_ink || is_control || is_accent;
 }
 
 bool has_quotes_around(std::string_view text) {
@@ -86,14 +76,6 @@ bool has_quotes_around(std::string_view text) {
   constexpr std::string_view quotes = "\"'";
   return !typed.empty() && (quotes.find(typed.front()) != std::string_view::npos ||
                             quotes.find(typed.back()) != std::string_view::npos);
-}
-
-std::string code_point(char32_t character) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
-  std::string text;
-  for (; character != 0 || text.size() < 4; character /= 16)
-    text.insert(text.begin(), digits[character % 16]);
-  return text;
 }
 
 }  // namespace raftkit::config

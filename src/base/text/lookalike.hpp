@@ -15,17 +15,10 @@ namespace raftkit::config {
 /// empty string if there is none.
 [[nodiscard]] std::string note_on_lookalike(std::string_view text);
 
-/// Returns true for invisible characters other than the space, and for combining accents. File
-/// names from macOS contain combining accents, which look the same as the precomposed characters.
-[[nodiscard]] bool is_hard_to_see(char32_t character);
-
 /// Returns whether the first or last character is a quote of any kind, which the shell or another
 /// parser should have removed.
 [[nodiscard]] bool has_quotes_around(std::string_view text);
 inline constexpr std::string_view kQuotesLeft =
     "the quotes are part of the value: write it without them";
-
-/// Formats a code point in hexadecimal with at least four digits, such as "00A0".
-[[nodiscard]] std::string code_point(char32_t character);
 
 }  // namespace raftkit::config

@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <array>
 
-#include "base/text/lookalike.hpp"
+#include "raftkit/detail/text.hpp"
+
 #include "base/utf8.hpp"
 
 namespace raftkit::config {
@@ -66,23 +67,12 @@ std::string join(std::span<const std::string> pieces) {
 }
 
 std::string Quoted::operator()(std::string_view text) const {
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string result = "\"";
+  // Behind a letter, {:?} would keep a combining accent. File names from macOS contain such
+  // accents, which look the same as the precomposed characters.
   while (!text.empty()) {
-    const bool is_valid = base::character_length(text) > 0;
-    const std::string_view character = base::take_character(text);
-    const auto byte = static_cast<unsigned char>(character.front());
-    if (character == "\"" || character == "\\") {
-      result.append("\\").append(character);
-    } else if (!is_valid || byte < 0x20 || byte == 0x7f) {
-      result += "\\x";
-      result += digits[byte >> 4U];
-      result += digits[byte & 0xfU];
-    } else if (is_hard_to_see(base::first_character(character))) {
-      result += "\\u" + code_point(base::first_character(character));
-    } else {
-      result += character;
-    }
+    const std::string shown = format_text("{:?}", base::take_character(text));
+    result.append(shown, 1, shown.size() - 2);
   }
   return result + '"';
 }

@@ -79,8 +79,8 @@ TEST_CASE("A comment behind a value is refused, a number sign in a name is not",
 TEST_CASE("White space at the ends of a name or path is refused, not taken over", "[config]") {
   CHECK(
       refusal_of({}, {{"ETCD_DATA_DIR", "/data\r"}}) ==
-      R"(invalid value "/data\x0d" for ETCD_DATA_DIR: the value begins or ends with white space: remove the white space)");
-  CHECK(refusal_of({"--name=n1\u00a0"}).starts_with(R"(invalid value "n1\u00A0" for flag -name)"));
+      R"(invalid value "/data\r" for ETCD_DATA_DIR: the value begins or ends with white space: remove the white space)");
+  CHECK(refusal_of({"--name=n1\u00a0"}).starts_with(R"(invalid value "n1\u{a0}" for flag -name)"));
 }
 
 TEST_CASE("Blanks beside the commas of a list of outputs do not count", "[config]") {
@@ -114,13 +114,13 @@ TEST_CASE("Names that only look equal are shown with their difference", "[config
 
   const auto cluster = validate_bootstrap(member.options);
 
-  CHECK(cluster.error().message().starts_with(R"(--name="cafe\u0301" is not a member)"));
+  CHECK(cluster.error().message().starts_with(R"(--name="cafe\u{301}" is not a member)"));
   CHECK(cluster.error().message().ends_with("(the members are \"caf\u00e9\")"));
 }
 
 TEST_CASE("A name that is not UTF-8 is refused", "[config]") {
   CHECK(refusal_of({"--name=No\xebl", "--data-dir=d"}) ==
-        R"(--name="No\xebl": must be valid UTF-8)");
+        R"(--name="No\x{eb}l": must be valid UTF-8)");
 
   MemberOptions options;
   options.name = " n1";

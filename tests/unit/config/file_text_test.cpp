@@ -84,7 +84,7 @@ TEST_CASE("A file that sets nothing is used, but not silently", "[config]") {
 
 TEST_CASE("A file in a code page is refused with the line", "[config]") {
   CHECK(refusal_of("pre-vote: true\nname: No\xebl\n") ==
-        R"(line 2 is not UTF-8 ("\xeb"): save the file as UTF-8)");
+        R"(line 2 is not UTF-8 ("\x{eb}"): save the file as UTF-8)");
   CHECK(refusal_of("# caf\xe9\nname: a\n").starts_with("line 1 is not UTF-8"));
 }
 

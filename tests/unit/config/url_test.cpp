@@ -90,7 +90,7 @@ TEST_CASE("A refused URL is quoted together with what is wrong", "[config]") {
   CHECK(is_refused_for("http://h:port", "malformed"));
   CHECK(is_refused_for("http://[::1:2380", "malformed"));
   CHECK(is_refused_for("http://h:1#%zz", "malformed"));
-  CHECK(is_refused_for("http://h:1\x7f", "\\x7f"));
+  CHECK(is_refused_for("http://h:1\x7f", "\\u{7f}"));
 }
 
 TEST_CASE("A port is a number up to 65535, and none means any", "[config]") {
