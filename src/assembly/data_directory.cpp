@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "raftkit/detail/endian.hpp"
+
 #include "assembly/first_start.hpp"
 #include "assembly/seeding.hpp"
 #include "base/text/text.hpp"
@@ -180,7 +182,7 @@ Result<void> check_not_alone(const Identity& identity,
   const auto named = config::parse_initial_cluster(options.initial_cluster);
   const bool names_others = !options.initial_join.empty() || (named && named->size() > 1);
   // A cluster that has shrunk or was forced has another ID than that of its one member.
-  const auto own_cluster = config::digest_prefix(config::big_endian(identity.member.value));
+  const auto own_cluster = config::digest_prefix(big_endian(identity.member.value));
   if (!names_others || !own_cluster ||
       !may_differ_only_in_seed(ClusterId{*own_cluster}, identity.cluster))
     return {};

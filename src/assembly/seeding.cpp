@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "raftkit/detail/endian.hpp"
+
 #include "base/level.hpp"
 #include "base/no_throw.hpp"
 #include "config/digest.hpp"
@@ -14,9 +16,8 @@ namespace {
 // Every release must compute the same ID, or its members could not found a cluster together.
 Result<ClusterId> derive_cluster_id(ClusterId unseeded, EntryId last, const std::string& digest) {
   return config::derived_cluster_id(unseeded,
-                                    config::big_endian(unseeded.value) +
-                                        config::big_endian(last.term.value) +
-                                        config::big_endian(last.index.value) + digest);
+                                    big_endian(unseeded.value) + big_endian(last.term.value) +
+                                        big_endian(last.index.value) + digest);
 }
 
 }  // namespace

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "raftkit/detail/endian.hpp"
+
 namespace raftkit::base {
 
 namespace {
@@ -44,10 +46,8 @@ void ProtoWriter::always_varint(std::uint32_t field, std::uint64_t value) {
 void ProtoWriter::fixed64(std::uint32_t field, std::uint64_t value) {
   if (value == 0) return;
   char* at = put_tag(end(), field, WireType::fixed64);
-#pragma GCC unroll 8  // then it is one instruction
-  for (unsigned shift = 0; shift < 64; shift += 8)
-    *at++ = static_cast<char>(value >> shift);
-  set_end(at);
+  store_little_endian(std::span(at, sizeof value), value);
+  set_end(at + sizeof value);
 }
 
 void ProtoWriter::always_text(std::uint32_t field, std::string_view value) {
@@ -93,15 +93,10 @@ inline std::string_view ProtoReader::take(std::uint64_t size) {
   return taken;
 }
 
-template <std::size_t Width>
+template <class Number>
 std::uint64_t ProtoReader::fixed() {
-  const std::string_view bytes = take(Width);
-  if (bytes.empty()) return 0;
-  std::uint64_t value = 0;
-#pragma GCC unroll 8  // then it is one instruction
-  for (std::size_t i = 0; i < Width; ++i)
-    value |= std::uint64_t{static_cast<unsigned char>(bytes[i])} << (8 * i);
-  return value;
+  const std::string_view bytes = take(sizeof(Number));
+  return bytes.empty() ? 0 : load_little_endian<Number>(bytes);
 }
 
 /// Returns 0 at the end.
@@ -116,9 +111,9 @@ std::uint32_t ProtoReader::read_field() {
   } else if (type == WireType::length_delimited) {
     text_ = take(next_packed());
   } else if (type == WireType::fixed64) {
-    number_ = fixed<8>();
+    number_ = fixed<std::uint64_t>();
   } else if (type == WireType::fixed32) {
-    number_ = fixed<4>();
+    number_ = fixed<std::uint32_t>();
   } else {
     failed_ = true;  // groups, long deprecated, and invalid types
   }

@@ -92,7 +92,7 @@ class ProtoReader {
  private:
   std::uint32_t read_field();
   std::uint64_t long_varint();
-  template <std::size_t Width>
+  template <class Number>
   std::uint64_t fixed();
   std::string_view take(std::uint64_t size);
 

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "raftkit/config_cluster.hpp"
+#include "raftkit/detail/endian.hpp"
 
 #include "base/text/lookalike.hpp"
 #include "base/text/text.hpp"

@@ -24,9 +24,6 @@ inline constexpr std::uint64_t kKeptClusterIdBits = 0xffff;
 /// Returns the digest of `bytes`, with the kept bits of `plain`. Errors: as digest_prefix().
 [[nodiscard]] Result<ClusterId> derived_cluster_id(ClusterId plain, std::string_view bytes);
 
-/// Eight bytes, the most significant first.
-[[nodiscard]] std::string big_endian(std::uint64_t number);
-
 /// Returns the 32 bytes of the SHA-256 of the pieces that `next` gives, up to the first empty one.
 /// Errors: those of `next` · not_supported: OpenSSL failed.
 [[nodiscard]] Result<std::string> sha256(const std::function<Result<std::span<std::byte>>()>& next);

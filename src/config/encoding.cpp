@@ -6,6 +6,8 @@
 
 #include <boost/nowide/utf/utf.hpp>
 
+#include "raftkit/detail/endian.hpp"
+
 #include "base/text/text.hpp"
 #include "base/utf8.hpp"
 
@@ -19,9 +21,9 @@ template <class Unit>
 std::string utf8_of(std::string_view bytes, std::endian order) {
   namespace utf = boost::nowide::utf;
   std::basic_string<Unit> units(bytes.size() / sizeof(Unit), 0);
-  for (std::size_t at = 0; at < units.size() * sizeof(Unit); ++at) {
-    const std::size_t place = (order == std::endian::big ? ~at : at) % sizeof(Unit);
-    units[at / sizeof(Unit)] |= static_cast<Unit>((bytes[at] & 0xff) << (8 * place));
+  for (std::size_t at = 0; at < units.size(); ++at) {
+    const auto unit = load_little_endian<Unit>(bytes, at * sizeof(Unit));
+    units[at] = order == std::endian::big ? std::byteswap(unit) : unit;
   }
   std::string text;
   // What is no character becomes invalid UTF-8, and not U+FFFD, so that decode() refuses it.

@@ -4,6 +4,8 @@
 #include <set>
 #include <string>
 
+#include "raftkit/detail/endian.hpp"
+
 #include "base/text/text.hpp"
 #include "config/digest.hpp"
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include "raftkit/detail/endian.hpp"
+
 #include "base/text/text.hpp"
 
 namespace raftkit::control {
@@ -15,16 +17,13 @@ constexpr std::size_t kSizeBytes = 4;
 
 std::string frame_of(const Bytes& record) {
   std::string frame;
-  for (std::size_t place = 0; place < kSizeBytes; ++place)
-    frame += static_cast<char>(record.size() >> (8 * place));
+  append_little_endian(frame, static_cast<std::uint32_t>(record.size()));
   return frame.append(record.view());
 }
 
 Result<std::optional<Bytes>> take_frame(std::string& buffer, std::size_t max_bytes) {
   if (buffer.size() < kSizeBytes) return std::optional<Bytes>();
-  std::size_t size = 0;
-  for (std::size_t place = 0; place < kSizeBytes; ++place)
-    size |= std::size_t{static_cast<unsigned char>(buffer[place])} << (8 * place);
+  const std::size_t size = load_little_endian<std::uint32_t>(buffer);
   if (size > max_bytes)
     return Error(Errc::message_too_large,
                  "the message has more than " + std::to_string(max_bytes) + " bytes");

@@ -5,6 +5,7 @@
 #include <array>
 #include <string_view>
 
+#include "raftkit/detail/endian.hpp"
 #include "raftkit/detail/text.hpp"
 
 namespace raftkit::rocks {
@@ -28,16 +29,12 @@ class JournalKey {
  public:
   explicit JournalKey(Index index) {
     std::ranges::copy(kJournalPrefix, bytes_.begin());
-    std::generate_n(bytes_.rbegin(), kIndexBytes, [&index] {
-      return static_cast<char>(std::exchange(index.value, index.value >> 8U) & 0xFFU);
-    });
+    store_big_endian(std::span(bytes_).last(kIndexBytes), index.value);
   }
 
   [[nodiscard]] static Index index_of(const rocksdb::Slice& key) {
-    Index index;
-    for (const char byte : key.ToStringView().substr(kJournalPrefix.size()))
-      index.value = index.value << 8U | static_cast<unsigned char>(byte);
-    return index;
+    if (key.size() < kJournalPrefix.size() + kIndexBytes) return {};
+    return Index{load_big_endian<std::uint64_t>(key.ToStringView(), kJournalPrefix.size())};
   }
   [[nodiscard]] rocksdb::Slice slice() const { return {bytes_.data(), bytes_.size()}; }
 

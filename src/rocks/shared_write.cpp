@@ -4,6 +4,8 @@
 #include <stdexcept>
 #include <utility>
 
+#include "raftkit/detail/endian.hpp"
+
 #include "base/beside_commands.hpp"
 #include "base/no_throw.hpp"
 #include "rocks/batch.hpp"
@@ -32,8 +34,7 @@ bool SharedWrite::is_due() const {
 
 Result<void> SharedWrite::store(const Target& target) {
   if (!data_.empty()) {
-    for (std::size_t at = 0; at < sizeof(count_); ++at)
-      data_[kBatchHeaderBytes - sizeof(count_) + at] = static_cast<char>(count_ >> (8 * at));
+    store_little_endian(std::span(data_).subspan(kBatchHeaderBytes - sizeof(count_)), count_);
     whole_.emplace(std::exchange(data_, {}));
   }
   if (!whole_) return {};

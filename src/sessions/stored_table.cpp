@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <string_view>
 
+#include "raftkit/detail/endian.hpp"
+
 #include "base/session_use.hpp"
 #include "sessions/encoding.hpp"
 #include "sessions/session_fields.hpp"
@@ -17,25 +19,11 @@ namespace {
 constexpr std::uint64_t kRecordVersion = 2;
 constexpr std::size_t kNumberBytes = 8;
 
-std::string bytes_of(std::uint64_t number) {
-  std::string bytes(kNumberBytes, '\0');
-  for (auto at = bytes.rbegin(); at != bytes.rend(); ++at, number >>= 8U)
-    *at = static_cast<char>(number & 0xFFU);
-  return bytes;
-}
-
-std::uint64_t number_in(std::string_view bytes) {
-  std::uint64_t number = 0;
-  for (const char byte : bytes)
-    number = number << 8U | static_cast<unsigned char>(byte);
-  return number;
-}
-
 std::string head_key(SessionId session) {
-  return bytes_of(session.value);
+  return big_endian(session.value);
 }
 std::string answer_key(SessionId session, std::uint64_t sequence) {
-  return head_key(session) + bytes_of(sequence);
+  return head_key(session) + big_endian(sequence);
 }
 
 Result<std::uint64_t> read_time(std::string_view record) {
@@ -71,18 +59,19 @@ class Loading {
   Loading(Index applied, std::uint64_t cluster_time) : applied_(applied), table_(cluster_time) {}
 
   Result<void> take(std::string_view key, const std::string& value) {
-    const SessionId session{number_in(key.substr(0, kNumberBytes))};
     if (key.size() == kNumberBytes) {
       if (auto ended = end_session(); !ended) return ended;
       auto begun = read_session(value);
       if (!begun) return std::move(begun).error();
-      id_ = session;
+      id_ = SessionId{load_big_endian<std::uint64_t>(key)};
       session_ = *std::move(begun);
       return {};
     }
-    if (key.size() != 2 * kNumberBytes || session != id_ || !session_)
+    if (key.size() != 2 * kNumberBytes || load_big_endian<std::uint64_t>(key) != id_.value ||
+        !session_)
       return damaged("a record belongs to no session");
-    session_->kept.push_back({number_in(key.substr(kNumberBytes)), Bytes::copy_of(value)});
+    session_->kept.push_back(
+        {load_big_endian<std::uint64_t>(key, kNumberBytes), Bytes::copy_of(value)});
     return {};
   }
 

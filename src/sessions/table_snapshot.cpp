@@ -4,10 +4,11 @@
 #include <cstring>
 #include <utility>
 
+#include "raftkit/detail/endian.hpp"
+
 #include "sessions/encoding.hpp"
 #include "sessions/session_fields.hpp"
 #include "wire/crc32c.hpp"
-#include "wire/little_endian.hpp"
 
 namespace raftkit::sessions {
 
@@ -24,8 +25,8 @@ std::span<const std::byte> bytes_of(std::string_view text) {
 
 template <class Number>
 std::string number_bytes(Number number) {
-  std::string bytes(sizeof number, '\0');
-  wire::store_little_endian(std::as_writable_bytes(std::span(bytes.data(), bytes.size())), number);
+  std::string bytes;
+  append_little_endian(bytes, number);
   return bytes;
 }
 
@@ -121,7 +122,7 @@ Result<void> TableReader::write(std::span<const std::byte>& bytes) {
 Result<void> TableReader::check_crc(const char* what) {
   const std::size_t content = part_.size() - kCrcBytes;
   crc_ = wire::crc32c(bytes_of(part_).first(content), crc_);
-  if (wire::load_little_endian<std::uint32_t>(bytes_of(part_).subspan(content)) != crc_)
+  if (load_little_endian<std::uint32_t>(bytes_of(part_).subspan(content)) != crc_)
     return damaged(std::string(what) + " fails its checksum");
   return {};
 }
@@ -131,7 +132,7 @@ Result<void> TableReader::finish_part() {
   if (expects_ == Part::preamble) {
     if (!std::string_view(part_).starts_with(kMagic))
       return damaged("the snapshot does not begin with a table of sessions");
-    const auto version = wire::load_little_endian<std::uint32_t>(bytes.subspan(kMagic.size()));
+    const auto version = load_little_endian<std::uint32_t>(bytes.subspan(kMagic.size()));
     if (version == 0 || version > kVersion)
       return Error(Errc::not_supported,
                    "sessions: the snapshot's session table has the unsupported format version " +
@@ -142,7 +143,7 @@ Result<void> TableReader::finish_part() {
   }
   if (expects_ == Part::length) {
     if (auto fits = check_crc("a length"); !fits) return fits;
-    length_ = wire::load_little_endian<std::uint64_t>(bytes);
+    length_ = load_little_endian<std::uint64_t>(bytes);
     if (length_ > kMaxPieceBytes)
       return damaged("a record of the session table exceeds the maximum length");
     expects_ = Part::bytes;

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <type_traits>
 
-#include "wire/little_endian.hpp"
+#include "raftkit/detail/endian.hpp"
 
 namespace raftkit::storage {
 
@@ -23,9 +23,7 @@ namespace raftkit::storage {
 template <class Number>
   requires std::is_unsigned_v<Number>
 void put(std::string& target, std::type_identity_t<Number> value) {
-  std::array<std::byte, sizeof(Number)> bytes;
-  wire::store_little_endian<Number>(bytes, value);
-  target.append(text_of(bytes));
+  append_little_endian(target, value);
 }
 
 /// Returns the numbers one after another, each in its own width.
@@ -33,7 +31,7 @@ template <std::unsigned_integral... Number>
 [[nodiscard]] std::array<std::byte, (sizeof(Number) + ...)> pack(Number... values) {
   std::array<std::byte, (sizeof(Number) + ...)> bytes;
   std::size_t at = 0;
-  ((wire::store_little_endian(std::span(bytes).subspan(at), values), at += sizeof values), ...);
+  ((store_little_endian(std::span(bytes).subspan(at), values), at += sizeof values), ...);
   return bytes;
 }
 
@@ -50,7 +48,7 @@ class RecordReader {
       failed_ = true;
       return 0;
     }
-    const auto value = wire::load_little_endian<Number>(bytes_of(rest_));
+    const auto value = load_little_endian<Number>(rest_);
     rest_.remove_prefix(sizeof(Number));
     return value;
   }

@@ -2,9 +2,10 @@
 
 #include <string>
 
+#include "raftkit/detail/endian.hpp"
+
 #include "wire/codec.hpp"
 #include "wire/crc32c.hpp"
-#include "wire/little_endian.hpp"
 
 namespace raftkit::wire {
 

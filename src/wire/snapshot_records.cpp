@@ -2,8 +2,9 @@
 
 #include <string>
 
+#include "raftkit/detail/endian.hpp"
+
 #include "wire/crc32c.hpp"
-#include "wire/little_endian.hpp"
 
 namespace raftkit::wire {
 

@@ -5,6 +5,8 @@
 #include <variant>
 #include <vector>
 
+#include "raftkit/detail/endian.hpp"
+
 #include "base/protobuf_wire.hpp"
 #include "fuzz/input.hpp"
 #include "fuzz/target.hpp"
@@ -12,7 +14,6 @@
 #include "sessions/table_snapshot.hpp"
 #include "testing/check.hpp"
 #include "wire/crc32c.hpp"
-#include "wire/little_endian.hpp"
 
 namespace raftkit::fuzz {
 
@@ -164,7 +165,7 @@ class TableMaker {
   template <class Number>
   static std::string number_bytes(Number number) {
     std::string bytes(sizeof number, '\0');
-    wire::store_little_endian(std::as_writable_bytes(std::span(bytes)), number);
+    store_little_endian(std::as_writable_bytes(std::span(bytes)), number);
     return bytes;
   }
 
@@ -194,7 +195,7 @@ Recipe pieces_of(std::string_view table) {
   Recipe recipe;
   recipe.right();
   for (table.remove_prefix(kPreamble); !table.empty();) {
-    const auto length = wire::load_little_endian<std::uint64_t>(bytes_of(table));
+    const auto length = load_little_endian<std::uint64_t>(bytes_of(table));
     table.remove_prefix(sizeof length + kCrc);
     recipe.text(table.substr(0, length)).right().right().right();
     table.remove_prefix(length + kCrc);

@@ -2,11 +2,12 @@
 // the sender would have made.
 #include <string>
 
+#include "raftkit/detail/endian.hpp"
+
 #include "fuzz/input.hpp"
 #include "fuzz/target.hpp"
 #include "testing/check.hpp"
 #include "wire/crc32c.hpp"
-#include "wire/little_endian.hpp"
 #include "wire/snapshot_records.hpp"
 
 namespace raftkit::fuzz {
@@ -27,16 +28,16 @@ wire::RecordHeaderBytes make_header(Input& input, wire::ConnectionSeed seed, std
   const auto near32 = [&](std::uint64_t right) {
     return static_cast<std::uint32_t>(input.near(right));
   };
-  wire::store_little_endian(span, static_cast<std::uint16_t>(input.near(kMagic)));
+  store_little_endian(span, static_cast<std::uint16_t>(input.near(kMagic)));
   bytes[2] = static_cast<std::byte>(input.near(1));
   bytes[3] = static_cast<std::byte>(input.byte());
   const std::uint64_t position = input.number();
   body = input.text();
-  wire::store_little_endian(span.subspan(4), near32(body.size()));
-  wire::store_little_endian(span.subspan(8), position);
-  wire::store_little_endian(span.subspan(16), near32(wire::crc32c(bytes_of(body))));
-  wire::store_little_endian(span.subspan(kChecked),
-                            near32(wire::crc32c(span.first(kChecked), seed.value)));
+  store_little_endian(span.subspan(4), near32(body.size()));
+  store_little_endian(span.subspan(8), position);
+  store_little_endian(span.subspan(16), near32(wire::crc32c(bytes_of(body))));
+  store_little_endian(span.subspan(kChecked),
+                      near32(wire::crc32c(span.first(kChecked), seed.value)));
   return bytes;
 }
 

@@ -3,15 +3,14 @@
 #include <algorithm>
 #include <zlib.h>
 
+#include "raftkit/detail/endian.hpp"
+
 namespace kvstore::http2 {
 
 namespace {
 
 std::size_t length_in(std::string_view prefix) {
-  std::size_t length = 0;
-  for (const char byte : prefix.substr(1, kPrefixBytes - 1))
-    length = (length << 8) | static_cast<unsigned char>(byte);
-  return length;
+  return raftkit::load_big_endian<std::uint32_t>(prefix, 1);
 }
 
 }  // namespace
@@ -50,9 +49,8 @@ std::size_t MessageReader::next_inflated_size(std::size_t small_bytes) const {
   if (whole > small_bytes) return max_bytes_;
   if (size() < whole) return 0;
   // gzip ends with the size, which inflate() verifies.
-  std::size_t stated = 0;
-  for (std::size_t back = 1; back <= 4; ++back)
-    stated = (stated << 8) | static_cast<unsigned char>(buffer_[taken_ + whole - back]);
+  const std::size_t stated =
+      raftkit::load_little_endian<std::uint32_t>(buffer_, taken_ + whole - 4);
   return std::min(stated, max_bytes_);
 }
 

@@ -4,6 +4,8 @@
 #include <cstring>
 #include <utility>
 
+#include "raftkit/detail/endian.hpp"
+
 #include "grpc/message_reader.hpp"
 
 namespace kvstore::http2 {
@@ -13,8 +15,8 @@ namespace {
 /// Writes the prefix of an uncompressed message.
 void write_prefix(std::size_t length, char* out) {
   out[0] = 0;
-  for (std::size_t i = 1; i < kPrefixBytes; ++i)
-    out[i] = static_cast<char>(length >> (8 * (kPrefixBytes - 1 - i)));
+  raftkit::store_big_endian(std::span(out + 1, kPrefixBytes - 1),
+                            static_cast<std::uint32_t>(length));
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "raftkit/crc32c.hpp"
+#include "raftkit/detail/endian.hpp"
 #include "raftkit/detail/text.hpp"
 
 #include "backup/progress_timer.hpp"
@@ -44,9 +45,7 @@ class FrameReader {
     if (left() < kWordBytes) return end();
     const auto word = take(kWordBytes);
     if (!word) return word.error();
-    std::uint64_t length = 0;
-    for (std::size_t at = kWordBytes - 1; at > 0; --at)
-      length = length << 8 | static_cast<std::uint8_t>((*word)[at - 1]);
+    const auto length = raftkit::load_little_endian<std::uint64_t>(*word) << 8 >> 8;  // 7 bytes
     const auto top = static_cast<std::uint8_t>(word->back());
     if (length == 0 && top == 0) return end();
     const std::uint64_t padding = top & 7U;

@@ -11,6 +11,7 @@
 #include <leveldb/options.h>
 #include <leveldb/table.h>
 
+#include "raftkit/detail/endian.hpp"
 #include "raftkit/storage.hpp"
 
 #include "mvcc/db/slice.hpp"
@@ -18,17 +19,11 @@
 namespace kvstore::migration {
 namespace {
 
+using raftkit::load_little_endian;
 using raftkit::Result;
 using raftkit::storage::Disk;
 
 constexpr std::size_t kSequenceBytes = 8;
-
-std::uint64_t little_endian(std::string_view bytes) {
-  std::uint64_t number = 0;
-  for (std::size_t at = bytes.size(); at-- > 0;)
-    number = (number << 8) | static_cast<unsigned char>(bytes[at]);
-  return number;
-}
 
 /// LevelDB's iterator skips a damaged block and reports only the first one. A step that reads more
 /// than one block reveals each of them.
@@ -92,7 +87,8 @@ Result<void> read_table(Disk& disk, const std::string& path, const RemainsVisito
   for (writes->SeekToFirst(); writes->Valid(); writes->Next()) {
     const std::string_view tagged = mvcc::view(writes->key());
     const std::string_view key = tagged.substr(0, tagged.size() - kSequenceBytes);
-    const std::uint64_t tag = little_endian(tagged.substr(key.size()));
+    const std::uint64_t tag =
+        tagged.size() < kSequenceBytes ? 0 : load_little_endian<std::uint64_t>(tagged, key.size());
     if (file.take_reads() > 1) visitor.on_gap(path, previous, key);
     previous = key;
     const auto value = (tag & 1U) != 0 ? std::optional(mvcc::view(writes->value())) : std::nullopt;
@@ -104,7 +100,6 @@ Result<void> read_table(Disk& disk, const std::string& path, const RemainsVisito
 
 /// A batch is a sequence number, a count of four bytes, and the writes.
 Result<void> read_batch(std::string_view batch, const RemainsVisitor& visitor) {
-  std::uint64_t sequence = little_endian(batch.substr(0, kSequenceBytes));
   // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): protobuf takes unsigned bytes
   google::protobuf::io::CodedInputStream in(reinterpret_cast<const std::uint8_t*>(batch.data()),
                                             static_cast<int>(batch.size()));
@@ -113,6 +108,7 @@ Result<void> read_batch(std::string_view batch, const RemainsVisitor& visitor) {
     return in.ReadVarintSizeAsInt(&size) && in.ReadString(&text, size);
   };
   if (!in.Skip(kSequenceBytes + 4)) return {};
+  auto sequence = load_little_endian<std::uint64_t>(batch);
   std::string key;
   std::string value;
   for (std::uint32_t is_put = 0;
@@ -134,7 +130,7 @@ Result<void> read_log(leveldb::SequentialFile& file, const RemainsVisitor& visit
   for (leveldb::Slice block;
        file.Read(scratch.size(), &block, scratch.data()).ok() && !block.empty();) {
     for (std::string_view rest = mvcc::view(block); rest.size() >= header_bytes;) {
-      const std::size_t length = little_endian(rest.substr(4, 2));
+      const std::size_t length = load_little_endian<std::uint16_t>(rest, 4);
       const char type = rest[header_bytes - 1];
       if (rest.size() < header_bytes + length) return {};
       batch.append(rest.substr(header_bytes, length));

@@ -1,11 +1,8 @@
 #include "mvcc/records.hpp"
 
-#include <array>
-#include <bit>
-#include <cstring>
 #include <utility>
 
-#include <boost/endian/conversion.hpp>
+#include "raftkit/detail/endian.hpp"
 
 namespace kvstore::mvcc {
 
@@ -22,15 +19,11 @@ constexpr std::uint64_t kHasValueRef = std::uint64_t{1} << 63;
 
 // Big-endian, so that numbers sort.
 void append_number(std::string& out, std::uint64_t number) {
-  const auto bytes =
-      std::bit_cast<std::array<char, kNumberBytes>>(boost::endian::native_to_big(number));
-  out.append(bytes.data(), bytes.size());
+  raftkit::append_big_endian(out, number);
 }
 
 std::uint64_t number_at(std::string_view bytes, std::size_t offset) {
-  std::uint64_t number = 0;
-  std::memcpy(&number, &bytes[offset], kNumberBytes);
-  return boost::endian::big_to_native(number);
+  return raftkit::load_big_endian<std::uint64_t>(bytes, offset);
 }
 
 std::int64_t revision_at(std::string_view bytes, std::size_t field) {

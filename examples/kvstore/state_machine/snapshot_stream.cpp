@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "raftkit/detail/endian.hpp"
+
 #include "mvcc/lease_records.hpp"
 #include "mvcc/records.hpp"
 
@@ -22,19 +24,6 @@ constexpr std::size_t kLengthBytes = 4;
 constexpr std::size_t kLengthsBytes = 2 * kLengthBytes;
 // No record is larger: a request is bounded far below.
 constexpr std::size_t kMaxRecordBytes = std::size_t{64} << 20;
-
-void append_length(std::string& out, std::size_t length) {
-  for (int shift = 24; shift >= 0; shift -= 8)
-    out.push_back(static_cast<char>(length >> shift));
-}
-
-std::size_t length_at(std::string_view bytes) {
-  std::size_t length = 0;
-  for (std::size_t i = 0; i < kLengthBytes; ++i) {
-    length = (length << 8) | static_cast<unsigned char>(bytes[i]);
-  }
-  return length;
-}
 
 class Source final : public raftkit::SnapshotSource {
  public:
@@ -148,8 +137,8 @@ class Source final : public raftkit::SnapshotSource {
   }
 
   void append(std::string_view key, std::string_view value) {
-    append_length(text_, key.size());
-    append_length(text_, value.size());
+    raftkit::append_big_endian(text_, static_cast<std::uint32_t>(key.size()));
+    raftkit::append_big_endian(text_, static_cast<std::uint32_t>(value.size()));
     text_.append(key).append(value);
   }
 
@@ -182,8 +171,8 @@ class Sink final : public raftkit::SnapshotSink {
       has_first_line_ = true;
     }
     while (rest.size() >= kLengthsBytes && !is_ended_) {
-      const std::size_t key_length = length_at(rest);
-      const std::size_t value_length = length_at(rest.substr(kLengthBytes));
+      const std::size_t key_length = raftkit::load_big_endian<std::uint32_t>(rest);
+      const std::size_t value_length = raftkit::load_big_endian<std::uint32_t>(rest, kLengthBytes);
       if (key_length + value_length > kMaxRecordBytes) return damaged("a record is too long");
       is_ended_ = key_length == 0;
       const std::string_view record = rest.substr(kLengthsBytes);

@@ -1,5 +1,7 @@
 #include "storage/leveldb/log_records.hpp"
 
+#include "raftkit/detail/endian.hpp"
+
 #include "storage/record_parts.hpp"
 #include "wire/crc32c.hpp"
 
@@ -15,11 +17,6 @@ enum class Kind : std::uint8_t { state = 1, snapshot = 2, entry = 3 };
 /// In StateRecord's flags: never reuse a bit.
 constexpr std::uint8_t kHasVote = 1;
 constexpr std::uint8_t kHasSnapshot = 2;
-
-void put_sortable(std::string& key, std::uint64_t value) {
-  for (int shift = 56; shift >= 0; shift -= 8)
-    key.push_back(static_cast<char>(value >> shift));
-}
 
 std::string key_of(GroupId group, Kind kind) {
   std::string key = group_prefix(group);
@@ -61,7 +58,7 @@ Result<std::string_view> verified(std::string_view key, std::string_view value) 
 std::string group_prefix(GroupId group) {
   std::string key;
   key.reserve(17);
-  put_sortable(key, group.value);
+  append_big_endian(key, group.value);
   return key;
 }
 
@@ -75,7 +72,7 @@ std::string snapshot_key(GroupId group) {
 
 std::string entry_key(GroupId group, Index index) {
   std::string key = key_of(group, Kind::entry);
-  put_sortable(key, index.value);
+  append_big_endian(key, index.value);
   return key;
 }
 

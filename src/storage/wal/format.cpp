@@ -4,6 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include "raftkit/detail/endian.hpp"
+
 #include "storage/log_shape.hpp"
 #include "storage/record_parts.hpp"
 #include "wire/crc32c.hpp"
@@ -241,7 +243,7 @@ std::uint32_t finish_frame(std::span<char> frame,
   std::ranges::copy(text_of(covered), frame.begin() + kChecksumEnd);
   const std::string_view whole(frame.data(), frame.size());
   const std::uint32_t crc = checksum(segment, whole, whole.substr(kFrameBytes));
-  wire::store_little_endian(std::as_writable_bytes(frame).subspan(kFrameMagic.size()), crc);
+  store_little_endian(std::as_writable_bytes(frame).subspan(kFrameMagic.size()), crc);
   return crc;
 }
 

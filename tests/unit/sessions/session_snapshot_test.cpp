@@ -1,11 +1,12 @@
 // Sessions in snapshots: nothing is lost, and nothing damaged is believed.
 #include <functional>
 
+#include "raftkit/detail/endian.hpp"
+
 #include "base/protobuf_wire.hpp"
 #include "sessions/encoding.hpp"
 #include "unit/sessions/session_fixture.hpp"
 #include "wire/crc32c.hpp"
-#include "wire/little_endian.hpp"
 
 namespace snapshot_test {
 
@@ -64,8 +65,7 @@ class TableBytes {
   template <class Number>
   void put_number(Number number, bool is_covered = true) {
     std::string bytes(sizeof number, '\0');
-    wire::store_little_endian(std::as_writable_bytes(std::span(bytes.data(), bytes.size())),
-                              number);
+    store_little_endian(std::as_writable_bytes(std::span(bytes.data(), bytes.size())), number);
     if (is_covered) {
       put(bytes);
     } else {

@@ -3,13 +3,17 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "raftkit/detail/endian.hpp"
+
 #include "auth/credentials/base64.hpp"
 #include "auth/credentials/mac.hpp"
 
 namespace kvstore::auth {
 
+using raftkit::append_big_endian;
 using raftkit::Errc;
 using raftkit::Error;
+using raftkit::load_big_endian;
 using raftkit::Result;
 
 namespace {
@@ -22,18 +26,6 @@ constexpr std::size_t kSimpleUserOffset = 29;
 constexpr std::size_t kSimpleMacBytes = 32;
 /// Marks a nonce that begins with the password tag. kvstore 0.3.0 takes both for random bytes.
 constexpr std::uint64_t kTagMark = 0x70776431;
-
-void append_big_endian(std::string& payload, std::uint64_t number) {
-  for (int shift = 56; shift >= 0; shift -= 8)
-    payload.push_back(static_cast<char>(number >> shift));
-}
-
-std::uint64_t big_endian_at(std::string_view payload, std::size_t offset) {
-  std::uint64_t number = 0;
-  for (const char byte : payload.substr(offset, sizeof number))
-    number = (number << 8) | static_cast<unsigned char>(byte);
-  return number;
-}
 
 }  // namespace
 
@@ -67,10 +59,10 @@ ParsedToken parse_simple_token(const TokenParts& token,
   if (!signature || signature->size() != kSimpleMacBytes) return {};
 
   ParsedToken parsed;
-  parsed.checked = {
-      CheckedToken::Outcome::bad_signature,
-      {payload->substr(kSimpleUserOffset), big_endian_at(*payload, kSimpleRevisionOffset)}};
-  if (const std::uint64_t marked = big_endian_at(*payload, kSimpleNonceOffset);
+  parsed.checked = {CheckedToken::Outcome::bad_signature,
+                    {payload->substr(kSimpleUserOffset),
+                     load_big_endian<std::uint64_t>(*payload, kSimpleRevisionOffset)}};
+  if (const std::uint64_t marked = load_big_endian<std::uint64_t>(*payload, kSimpleNonceOffset);
       marked >> 32 == kTagMark)
     parsed.checked.claims.password_tag = static_cast<std::uint32_t>(marked);
   if (secret.empty()) return parsed;
@@ -78,7 +70,7 @@ ParsedToken parse_simple_token(const TokenParts& token,
   if (!mac || !equals_in_constant_time(*mac, *signature)) return parsed;
 
   const std::chrono::nanoseconds issued(
-      static_cast<std::int64_t>(big_endian_at(*payload, kSimpleTimeOffset)));
+      static_cast<std::int64_t>(load_big_endian<std::uint64_t>(*payload, kSimpleTimeOffset)));
   parsed.checked.outcome = CheckedToken::Outcome::valid;
   parsed.expires =
       expiry_after(TokenTime(std::chrono::duration_cast<TokenTime::duration>(issued)), ttl);

@@ -5,10 +5,13 @@
 #include <span>
 #include <utility>
 
+#include "raftkit/detail/endian.hpp"
+
 namespace kvstore::backup::bolt {
 
 using raftkit::Errc;
 using raftkit::Error;
+using raftkit::load_little_endian;
 using raftkit::Result;
 
 namespace {
@@ -29,34 +32,27 @@ constexpr int kDeepestTree = 64;
 // The rest of a longer page is read record by record.
 constexpr std::size_t kBufferedBytes = std::size_t{64} << 10;
 
-template <class Number>
-Number little_endian_at(std::string_view bytes, std::size_t offset) {
-  std::uint64_t number = 0;
-  for (std::size_t i = sizeof(Number); i-- > 0;)
-    number = (number << 8) | static_cast<unsigned char>(bytes[offset + i]);
-  return static_cast<Number>(number);
-}
-
 Error damaged_page(std::uint64_t page, const std::string& how) {
   return {Errc::corrupt_data, "page " + std::to_string(page) + " is damaged: " + how};
 }
 
 Result<Reader::Meta> parse_meta(std::string_view page) {
-  const auto magic = little_endian_at<std::uint32_t>(page, 16);
+  const auto magic = load_little_endian<std::uint32_t>(page, 16);
   if (magic == kSwappedMagicNumber)
     return Error(Errc::not_supported, "it was written on a big-endian machine");
   if (magic != kMagicNumber) return Error(Errc::corrupt_data, "it is not a bbolt database");
   std::uint64_t fnv = 0xcbf29ce484222325;
   for (const char byte : page.substr(16, 56))
     fnv = (fnv ^ static_cast<unsigned char>(byte)) * 0x100000001b3;
-  const Reader::Meta meta = {.page_size = little_endian_at<std::uint32_t>(page, 24),
-                             .root = little_endian_at<std::uint64_t>(page, 32),
-                             .page_count = little_endian_at<std::uint64_t>(page, 56),
-                             .transaction = little_endian_at<std::uint64_t>(page, 64)};
-  if (fnv != little_endian_at<std::uint64_t>(page, 72) || !std::has_single_bit(meta.page_size) ||
+  const Reader::Meta meta = {.page_size = load_little_endian<std::uint32_t>(page, 24),
+                             .root = load_little_endian<std::uint64_t>(page, 32),
+                             .page_count = load_little_endian<std::uint64_t>(page, 56),
+                             .transaction = load_little_endian<std::uint64_t>(page, 64)};
+  if (fnv != load_little_endian<std::uint64_t>(page, 72) || !std::has_single_bit(meta.page_size) ||
       meta.page_size < kSmallestPage || meta.page_size > kLargestPage)
     return Error(Errc::corrupt_data, "both meta pages are damaged");
-  if (const auto version = little_endian_at<std::uint32_t>(page, 20); version != kSupportedVersion)
+  if (const auto version = load_little_endian<std::uint32_t>(page, 20);
+      version != kSupportedVersion)
     return Error(Errc::not_supported,
                  "it has bbolt format " + std::to_string(version) + ", but only 2 is supported");
   return meta;
@@ -83,7 +79,7 @@ class TreeWalk {
     const std::uint64_t parent = bucket.value_offset / reader_.meta().page_size;
     if (!bucket.is_bucket || bucket.value.size() < kHeaderSize)
       return damaged_page(parent, "a top-level record is not a bucket");
-    if (const auto root = little_endian_at<std::uint64_t>(bucket.value, 0); root != 0)
+    if (const auto root = load_little_endian<std::uint64_t>(bucket.value, 0); root != 0)
       return walk_page(root, 0);
     const std::string_view bytes = bucket.value.substr(kHeaderSize);
     if (bytes.size() < kHeaderSize) return damaged_page(parent, "an inline bucket is too short");
@@ -100,8 +96,8 @@ class TreeWalk {
     std::uint64_t size = 0;    // with its overflow pages
     std::string head;          // its first bytes
 
-    [[nodiscard]] std::uint16_t flags() const { return little_endian_at<std::uint16_t>(head, 8); }
-    [[nodiscard]] std::size_t count() const { return little_endian_at<std::uint16_t>(head, 10); }
+    [[nodiscard]] std::uint16_t flags() const { return load_little_endian<std::uint16_t>(head, 8); }
+    [[nodiscard]] std::size_t count() const { return load_little_endian<std::uint16_t>(head, 10); }
   };
 
   /// An element of a branch or of a leaf.
@@ -118,9 +114,9 @@ class TreeWalk {
     Page page = {.id = id, .offset = id * meta.page_size, .size = 0, .head = {}};
     const std::size_t first = std::min<std::size_t>(meta.page_size, kBufferedBytes);
     if (auto read = reader_.read(page.offset, first, page.head); !read) return read.error();
-    if (little_endian_at<std::uint64_t>(page.head, 0) != id)
+    if (load_little_endian<std::uint64_t>(page.head, 0) != id)
       return damaged_page(id, "its header has another page number");
-    const std::uint64_t pages = std::uint64_t{1} + little_endian_at<std::uint32_t>(page.head, 12);
+    const std::uint64_t pages = std::uint64_t{1} + load_little_endian<std::uint32_t>(page.head, 12);
     if (pages > meta.page_count - id) return damaged_page(id, "it extends beyond the last page");
     if (pages > pages_left_) return damaged_page(id, "its tree has more pages than the file");
     pages_left_ -= pages;
@@ -145,7 +141,7 @@ class TreeWalk {
     if (!header) return header.error();
     const bool is_leaf = page.flags() == kLeafFlag;
     const auto field = [&](std::size_t index) -> std::uint64_t {
-      return little_endian_at<std::uint32_t>(*header, 4 * index);
+      return load_little_endian<std::uint32_t>(*header, 4 * index);
     };
     const std::uint64_t position = start + field(is_leaf ? 1 : 0);
     const std::uint64_t key_size = field(is_leaf ? 2 : 1);
@@ -153,7 +149,7 @@ class TreeWalk {
     Element element;
     element.record.is_bucket = is_leaf && (field(0) & kBucketFlag) != 0;
     element.record.value_offset = page.offset + position + key_size;
-    if (!is_leaf) element.child = little_endian_at<std::uint64_t>(*header, 8);
+    if (!is_leaf) element.child = load_little_endian<std::uint64_t>(*header, 8);
     if (key_size == 0 || key_size > kLongestKey)
       return damaged_page(page.id, "a key has " + std::to_string(key_size) + " bytes");
     if (position < kHeaderSize * (1 + page.count()))

@@ -3,6 +3,8 @@
 #include <array>
 #include <utility>
 
+#include "raftkit/detail/endian.hpp"
+
 namespace kvstore::backup::bolt {
 
 using raftkit::Errc;
@@ -43,8 +45,8 @@ Result<void> copy_exactly(const ValueSource& value, std::size_t expected, const 
 }  // namespace
 
 void append_little_endian(std::string& out, std::uint64_t number, std::size_t bytes) {
-  for (; bytes > 0; --bytes, number >>= 8)
-    out.push_back(static_cast<char>(number & 0xff));
+  raftkit::append_little_endian(out, number);
+  out.resize(out.size() - sizeof number + bytes);
 }
 
 std::string PageStream::begin_page(std::uint16_t flags, std::size_t count, std::size_t body_bytes) {

@@ -1,9 +1,8 @@
 #include "mvcc/db/stage.hpp"
 
 #include <algorithm>
-#include <bit>
 
-#include <boost/endian/conversion.hpp>
+#include "raftkit/detail/endian.hpp"
 
 #include "mvcc/db/slice.hpp"
 
@@ -12,9 +11,8 @@ namespace kvstore::mvcc {
 Stage::Key::Key(std::string_view all) : bytes(all) {
   std::array<char, sizeof(head)> first = {};
   all.copy(first.data(), first.size());
-  head = std::bit_cast<decltype(head)>(first);
-  for (std::uint64_t& part : head)
-    part = boost::endian::big_to_native(part);
+  for (std::size_t part = 0; part < head.size(); ++part)
+    head[part] = raftkit::load_big_endian<std::uint64_t>(first, part * sizeof(std::uint64_t));
 }
 
 /// Adds the records of one batch, with the mutex held.
