@@ -4,23 +4,17 @@
 
 #include "assembly/listen_probe.hpp"
 #include "base/admin_command.hpp"
+#include "base/text/text.hpp"
 
 namespace raftkit::assembly {
 
 namespace {
 
-std::string joined(const std::vector<std::string>& texts) {
-  std::string all;
-  for (const std::string& text : texts)
-    all += (all.empty() ? "" : ",") + text;
-  return all;
-}
-
 std::string described(const Membership& membership) {
   std::string all;
   for (const Member& member : membership.members)
     all += (all.empty() ? "" : ", ") + (member.name.empty() ? to_string(member.id) : member.name) +
-           "=" + joined(member.peer_urls);
+           "=" + config::join(member.peer_urls);
   return all;
 }
 
@@ -58,7 +52,7 @@ Result<Admission> find_admission(const RemoteCluster& cluster,
       alike.push_back(member.id);
   }
   if (alike.size() == 1) return Admission{cluster.cluster, alike.front()};
-  const std::string urls = joined(self.peer_urls);
+  const std::string urls = config::join(self.peer_urls);
   const std::string option =
       by == JoinBy::url ? "--initial-join" : "--initial-cluster-state existing";
   const std::string list =
@@ -83,7 +77,7 @@ Result<void> check_never_started(const RemoteCluster& cluster,
   const auto answer = peers.members(known->peer_urls, timeout);
   if (answer && answer->cluster == cluster.cluster) {
     return Error(Errc::store_mismatch,
-                 member + " is already running at " + joined(known->peer_urls) +
+                 member + " is already running at " + config::join(known->peer_urls) +
                      ": give this one a --name, a --data-dir and URLs of its own");
   }
   return Error(

@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "base/text/text.hpp"
 #include "transport/url.hpp"
 
 namespace raftkit::assembly {
@@ -14,7 +15,7 @@ namespace {
 constexpr std::size_t kMaxAdvertisedBytes = 65536;
 
 std::string advertised_text(const std::vector<std::string>& urls) {
-  return transport::joined(urls) + "\n";
+  return config::join(urls) + "\n";
 }
 
 /// An observer may still run when its subscription has ended, but must not use the disk or the node

@@ -7,6 +7,7 @@
 
 #include "raftkit/detail/text.hpp"
 
+#include "base/text/text.hpp"
 #include "transport/url.hpp"
 #include "wire/crc32c.hpp"
 
@@ -26,8 +27,7 @@ std::string checksum(std::string_view text) {
 std::string founder_lines(const std::vector<Member>& founders) {
   std::string lines;
   for (const Member& founder : founders)
-    lines +=
-        "founder=" + to_hex(founder.id.value) + " " + transport::joined(founder.peer_urls) + "\n";
+    lines += "founder=" + to_hex(founder.id.value) + " " + config::join(founder.peer_urls) + "\n";
   return lines;
 }
 

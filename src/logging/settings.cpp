@@ -5,6 +5,8 @@
 #include <optional>
 #include <string_view>
 
+#include "base/text/text.hpp"
+
 namespace raftkit::logging {
 
 namespace {
@@ -39,18 +41,9 @@ std::optional<Format> format_named(std::string_view name) {
   return std::nullopt;
 }
 
-std::string joined(const std::vector<std::string>& outputs) {
-  std::string text;
-  for (const std::string& output : outputs) {
-    if (&output != outputs.data()) text += ',';
-    text += output;
-  }
-  return text;
-}
-
 Result<void> check_outputs(const std::vector<std::string>& outputs, Format format) {
   const auto refuse = [&](std::string_view why) {
-    return refused("log-outputs", joined(outputs), why);
+    return refused("log-outputs", config::join(outputs), why);
   };
   const auto has = [&](std::string_view word) {
     return std::find(outputs.begin(), outputs.end(), word) != outputs.end();

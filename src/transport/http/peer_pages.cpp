@@ -5,6 +5,7 @@
 
 #include "raftkit/detail/text.hpp"
 
+#include "base/text/text.hpp"
 #include "transport/http/json.hpp"
 #include "transport/remote_error.hpp"
 #include "transport/url.hpp"
@@ -58,7 +59,7 @@ HttpResponse members_page(const PageContent& content) {
                     json_text(members) + "\n"};
   if (content.host == NodeId{0}) return page;
   page.headers.add(kAnsweringHost, to_string(content.host));
-  if (!content.own_urls.empty()) page.headers.add(kAnsweringUrls, joined(content.own_urls));
+  if (!content.own_urls.empty()) page.headers.add(kAnsweringUrls, config::join(content.own_urls));
   if (!content.greeting.empty()) page.headers.add(kGreeting, content.greeting);
   return page;
 }
@@ -72,7 +73,7 @@ Result<Member> member_of(const JsonValue& json, std::string_view client_urls_att
   member.name = text_in(field_of(json, "name"));
   member.peer_urls = texts(field_of(json, "peerURLs"));
   if (const auto urls = texts(field_of(json, "clientURLs")); !urls.empty())
-    member.attributes.emplace(client_urls_attribute, joined(urls));
+    member.attributes.emplace(client_urls_attribute, config::join(urls));
   member.store =
       StoreId{parse_number<std::uint64_t>(text_in(field_of(json, "storeID")), 16).value_or(0)};
   member.is_witness = field_of(json, "isWitness") == true;

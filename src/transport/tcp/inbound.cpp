@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/admin_command.hpp"
+#include "base/text/text.hpp"
 #include "transport/http/peer_pages.hpp"
 #include "transport/tcp/callback_urls.hpp"
 #include "transport/tcp/tcp_snapshot_connector.hpp"
@@ -184,7 +185,7 @@ Result<void> Inbound::check_certificate(const Stream& stream, NodeId from) const
   return Error(
       Errc::member_mismatch,
       "the peer's certificate matches none of the peer URLs of member " + to_string(from) +
-          ", which it claims to be: " + joined(*urls) +
+          ", which it claims to be: " + config::join(*urls) +
           ". If that member has a new address, update its peer URLs in the membership first" +
           base::admin_command(context_->options.admin_tool,
                               "member update " + to_string(from) + " --peer-urls=URL"));

@@ -1,6 +1,7 @@
 #include "transport/tcp/tcp_peer.hpp"
 
 #include "base/admin_command.hpp"
+#include "base/text/text.hpp"
 
 namespace raftkit::transport {
 
@@ -69,7 +70,7 @@ void TcpPeer::report_one_way() {
         "this member connects to a peer, but the peer does not connect to this member: both "
         "directions are needed, so check that no firewall blocks this member's peer port, and that "
         "its peer URLs in the membership are right",
-        {{"peer", peer}, {"own_urls", joined(tcp_->identity.peer_urls)}});
+        {{"peer", peer}, {"own_urls", config::join(tcp_->identity.peer_urls)}});
   }
   tcp_->log->log(
       LogLevel::warn,
@@ -79,7 +80,7 @@ void TcpPeer::report_one_way() {
       "new address, or has changed from https to http, update its peer URLs in the membership" +
           base::admin_command(tcp_->options.admin_tool,
                               "member update " + peer + " --peer-urls=URL"),
-      {{"peer", peer}, {"tried", joined(link().urls())}});
+      {{"peer", peer}, {"tried", config::join(link().urls())}});
 }
 
 void TcpPeer::call(const std::string& url) {
@@ -166,7 +167,7 @@ void TcpPeer::on_address_failed(std::size_t rounds) {
                          "member update " + to_string(link().address().node) + " --peer-urls=URL"),
                  {{"peer", to_string(link().address().node)},
                   {"url", link().url()},
-                  {"known", joined(link().address().peer_urls)}});
+                  {"known", config::join(link().address().peer_urls)}});
   own_link().address_failed();
   drive();
 }
