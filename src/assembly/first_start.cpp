@@ -152,11 +152,9 @@ Result<JoinRequest> ask_initial_cluster(const config::MemberOptions& options,
 std::vector<std::string> urls_to_compare(const JoinRequest& request) {
   std::vector<std::string> urls;
   for (const Member& member : request.cluster.membership.members) {
-    if (member.name.empty())
-      urls.insert(urls.end(), member.peer_urls.begin(), member.peer_urls.end());
+    if (member.name.empty()) urls.append_range(member.peer_urls);
   }
-  if (!urls.empty())
-    urls.insert(urls.end(), request.self.peer_urls.begin(), request.self.peer_urls.end());
+  if (!urls.empty()) urls.append_range(request.self.peer_urls);
   return urls;
 }
 
@@ -310,8 +308,7 @@ std::vector<std::string> urls_to_ask(const config::MemberOptions& options) {
       options.initial_cluster, config::ClusterToken{options.initial_cluster_token});
   if (!described) return urls;
   for (const config::ClusterMember& member : described->members) {
-    if (member.name != options.name)
-      urls.insert(urls.end(), member.peer_urls.begin(), member.peer_urls.end());
+    if (member.name != options.name) urls.append_range(member.peer_urls);
   }
   return urls;
 }

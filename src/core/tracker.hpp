@@ -23,17 +23,13 @@ class Tracker {
   void update(MembershipPtr membership, Index next, std::span<const NodeId> renewed = {});
 
   /// Null for somebody who is no member.
-  [[nodiscard]] const Progress* find(NodeId node) const {
-    for (const Progress& progress : all_) {  // groups are small
+  [[nodiscard]] auto* find(this auto& self, NodeId node) {
+    for (auto& progress : self.all_) {  // groups are small
       if (progress.node() == node) return &progress;
     }
-    return nullptr;
+    return decltype(self.all_.data()){};
   }
-  [[nodiscard]] Progress* find(NodeId node) {
-    return const_cast<Progress*>(std::as_const(*this).find(node));
-  }
-  [[nodiscard]] std::vector<Progress>& all() { return all_; }
-  [[nodiscard]] const std::vector<Progress>& all() const { return all_; }
+  [[nodiscard]] auto& all(this auto& self) { return self.all_; }
 
   /// The highest index that is durable on a quorum.
   [[nodiscard]] Index quorum_match() const;

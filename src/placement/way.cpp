@@ -8,7 +8,7 @@ namespace raftkit::placement {
 /// that are not known to have a replica.
 NodeId Way::choose(const Sight& sight) {
   std::vector<NodeId> hosts{sight.local_leader, leader_};
-  hosts.insert(hosts.end(), sight.voters.begin(), sight.voters.end());
+  hosts.append_range(sight.voters);
   std::erase_if(hosts, [&](NodeId host) { return std::ranges::count(sight.reachable, host) == 0; });
   std::vector<NodeId> others = sight.reachable;
   std::erase_if(others, [&](NodeId host) { return std::ranges::count(hosts, host) > 0; });

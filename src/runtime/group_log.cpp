@@ -75,7 +75,7 @@ struct LogEvent {
 void GroupLog::write(const LogRecord& record) {
   if (!group_) return sink_.write(record);
   std::vector<LogField> fields{{"group", std::to_string(group_->value)}};
-  fields.insert(fields.end(), record.fields.begin(), record.fields.end());
+  fields.append_range(record.fields);
   sink_.write({map(record.level), record.event, record.text, fields});
 }
 

@@ -92,7 +92,7 @@ class GrowingList final : public config::OptionValue {
   [[nodiscard]] config::FileType file_type() const override { return parser_->file_type(); }
   [[nodiscard]] Result<void> set(std::string_view text) override {
     if (auto parsed = parser_->set(text); !parsed) return parsed;
-    all_.insert(all_.end(), latest_.begin(), latest_.end());
+    all_.append_range(latest_);
     latest_ = all_;  // for text()
     return {};
   }

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <limits>
 #include <optional>
+#include <ranges>
 
 #include "raftkit/config_url.hpp"
 #include "raftkit/detail/text.hpp"
@@ -193,17 +194,11 @@ Result<std::vector<Url>> parse_url_list(std::string_view text) {
 }
 
 std::vector<std::string> texts(std::span<const Url> urls) {
-  std::vector<std::string> result;
-  for (const Url& url : urls)
-    result.push_back(url.text());
-  return result;
+  return urls | std::views::transform(&Url::text) | std::ranges::to<std::vector>();
 }
 
 std::vector<std::string> hosts(std::span<const Url> urls) {
-  std::vector<std::string> result;
-  for (const Url& url : urls)
-    result.push_back(url.host());
-  return result;
+  return urls | std::views::transform(&Url::host) | std::ranges::to<std::vector>();
 }
 
 std::string to_string(std::span<const Url> urls) {

@@ -33,7 +33,7 @@ std::vector<NodeId> LogRepair::sources() const {
   std::vector<NodeId> sources = members.all();
   std::erase_if(
       sources, [&](NodeId each) { return members.is_witness(each) || !state_.is_connected(each); });
-  sources.insert(sources.end(), newcomers_.begin(), newcomers_.end());
+  sources.append_range(newcomers_);
   return sources;
 }
 

@@ -10,12 +10,12 @@ namespace {
 CaseDefinitions<LogStorageBench> cases(const LogStorageSubject& subject) {
   CaseDefinitions<LogStorageBench> on_disk = log_storage_crash_cases();
   const auto moments = log_storage_moment_cases();
-  on_disk.insert(on_disk.end(), moments.begin(), moments.end());
+  on_disk.append_range(moments);
   const auto shared_on_disk = shared_log_disk_cases();
-  on_disk.insert(on_disk.end(), shared_on_disk.begin(), shared_on_disk.end());
+  on_disk.append_range(shared_on_disk);
   CaseDefinitions<LogStorageBench> contract = log_storage_contract_cases();
   const auto shared = shared_log_contract_cases();
-  contract.insert(contract.end(), shared.begin(), shared.end());
+  contract.append_range(shared);
   return cases_for(subject, contract, on_disk, log_storage_damage_cases());
 }
 

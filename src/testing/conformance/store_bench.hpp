@@ -156,9 +156,7 @@ template <class Bench, class Subject>
                                                CaseDefinitions<Bench> contract,
                                                const CaseDefinitions<Bench>& crash,
                                                const CaseDefinitions<Bench>& damage) {
-  const auto add = [&](const CaseDefinitions<Bench>& more) {
-    contract.insert(contract.end(), more.begin(), more.end());
-  };
+  const auto add = [&](const CaseDefinitions<Bench>& more) { contract.append_range(more); };
   const bool survives_on_disk = subject.is_durable && subject.uses_disk;
   if (survives_on_disk) add(crash);
   if (survives_on_disk && subject.notices_damage) add(damage);

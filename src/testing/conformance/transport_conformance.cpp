@@ -9,7 +9,7 @@ namespace {
 CaseDefinitions<Bench> all_cases() {
   auto cases = message_cases();
   for (const auto& more : {connection_cases(), snapshot_cases(), group_cases()})
-    cases.insert(cases.end(), more.begin(), more.end());
+    cases.append_range(more);
   return cases;
 }
 

@@ -97,7 +97,7 @@ void messages_keep_their_groups(Bench& bench) {
   for (const Envelope& message :
        {heartbeat(pair.host, pair.peer, 1), append(pair.host, pair.peer, 1, content(100'000))}) {
     const std::vector<Envelope> variants = variants_for_hosts(message);
-    sent.insert(sent.end(), variants.begin(), variants.end());
+    sent.append_range(variants);
     pair.host.send(variants);
     pair.peer.await_messages(sent.size());
   }

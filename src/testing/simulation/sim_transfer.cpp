@@ -27,7 +27,7 @@ Record make_record(std::uint64_t position, std::span<const std::byte> body) {
   const auto kind = body.empty() ? RecordKind::end : RecordKind::chunk;
   const auto header = wire::encode_record(kind, position, body, kSeed);
   Record record(header.begin(), header.end());
-  record.insert(record.end(), body.begin(), body.end());
+  record.append_range(body);
   return record;
 }
 

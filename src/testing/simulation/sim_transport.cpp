@@ -24,7 +24,7 @@ std::vector<std::byte> bytes_of(wire::WriteBatch& batch) {
     size += piece.size();
   bytes.reserve(size);
   for (const auto piece : batch.buffers())
-    bytes.insert(bytes.end(), piece.begin(), piece.end());
+    bytes.append_range(piece);
   return bytes;
 }
 
