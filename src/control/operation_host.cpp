@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "raftkit/detail/text.hpp"
+
 #include "control/operation.hpp"
 
 namespace raftkit::control {
@@ -72,7 +74,7 @@ Operation::Outcome Operation::restore() {
                      ", and its ID cannot be used again: restore the backup as a new cluster");
   const auto hosts = hosts_from(3);
   if (!hosts) return hosts.error();
-  const auto generation = parse_decimal(word(2));
+  const auto generation = parse_number<std::uint64_t>(word(2));
   if (!generation)
     return Error(Errc::invalid_argument,
                  word(2) + " is not a generation: give all hosts the same new number");

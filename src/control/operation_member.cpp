@@ -4,6 +4,8 @@
 #include <limits>
 #include <stdexcept>
 
+#include "raftkit/detail/text.hpp"
+
 #include "control/operation.hpp"
 #include "placement/cluster_backup.hpp"
 
@@ -31,7 +33,7 @@ Operation::Outcome Operation::snapshot() {
 }
 
 Operation::Outcome Operation::hold_level() {
-  const auto given = parse_decimal(word(1));
+  const auto given = parse_number<std::uint64_t>(word(1));
   if (!given || *given > std::numeric_limits<std::uint32_t>::max())
     return Error(Errc::invalid_argument,
                  word(1) + " is not a level: give a number, as `raftkit-ctl groups` shows it");

@@ -1,7 +1,6 @@
 #include "control/protocol.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 #include "raftkit/detail/endian.hpp"
 
@@ -46,14 +45,6 @@ Result<Verb> verb_of(const Request& request) {
     return *verb;
   return Error(Errc::invalid_argument,
                name + " takes " + (listed == 0 ? "no arguments" : arguments));
-}
-
-std::optional<std::uint64_t> parse_decimal(std::string_view word) {
-  std::uint64_t number = 0;
-  const auto [end, failed] =
-      std::from_chars(std::to_address(word.begin()), std::to_address(word.end()), number);
-  return failed == std::errc() && end == std::to_address(word.end()) ? std::optional(number)
-                                                                     : std::nullopt;
 }
 
 }  // namespace raftkit::control

@@ -149,6 +149,5 @@ inline constexpr auto kVerbs = std::to_array<Verb>({
 
 /// Errors: invalid_argument, for an unknown verb or a wrong number of arguments.
 [[nodiscard]] Result<Verb> verb_of(const Request& request);
-[[nodiscard]] std::optional<std::uint64_t> parse_decimal(std::string_view word);
 
 }  // namespace raftkit::control

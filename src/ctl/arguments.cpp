@@ -4,6 +4,7 @@
 #include <array>
 #include <filesystem>
 
+#include "raftkit/detail/text.hpp"
 #include "raftkit/host_types.hpp"
 #include "raftkit/version.hpp"
 
@@ -78,12 +79,12 @@ Result<void> set_value(Arguments& given, std::string_view option, const std::str
     if (value.empty()) return wrong("a directory");
     given.data_directory = value;
   } else if (option == "-g" || option == "--group") {
-    const auto id = value == "hosts" ? kHostListGroup.value : control::parse_decimal(value);
+    const auto id = value == "hosts" ? kHostListGroup.value : parse_number<std::uint64_t>(value);
     if (!id) return wrong("a decimal ID or \"hosts\"");
     given.request.group = GroupId{*id};
   } else if (option == "--timeout") {
     const auto time = config::parse_duration(value);
-    given.timeout_seconds = control::parse_decimal(value);
+    given.timeout_seconds = parse_number<std::uint64_t>(value);
     if (time && time->count() >= 0)
       given.timeout_seconds = std::chrono::ceil<std::chrono::seconds>(*time).count();
     if (!given.timeout_seconds) return wrong("a number of seconds, or a time such as 5m");
