@@ -57,13 +57,6 @@ bool share_a_url(const std::vector<std::string>& left, const std::vector<std::st
   return std::find_first_of(left.begin(), left.end(), right.begin(), right.end()) != left.end();
 }
 
-std::string joined(const std::vector<std::string>& urls) {
-  std::string text;
-  for (const std::string& url : urls)
-    text += (text.empty() ? "" : ",") + url;
-  return text;
-}
-
 std::vector<std::string> split(std::string_view text) {
   std::vector<std::string> urls;
   while (!text.empty()) {

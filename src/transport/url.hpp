@@ -30,8 +30,7 @@ struct Url {
 [[nodiscard]] bool share_a_url(const std::vector<std::string>& left,
                                const std::vector<std::string>& right);
 
-/// Several URLs as one text, with commas between them, and back.
-[[nodiscard]] std::string joined(const std::vector<std::string>& urls);
+/// Returns the URLs of a text that has commas between them.
 [[nodiscard]] std::vector<std::string> split(std::string_view text);
 
 }  // namespace raftkit::transport

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <optional>
 
-#include "transport/parse_number.hpp"
+#include "raftkit/detail/text.hpp"
+
+#include "base/text/text.hpp"
 #include "transport/remote_error.hpp"
 #include "transport/url.hpp"
 
@@ -161,9 +163,9 @@ HttpRequest to_request(const Hello& hello, const std::string& host) {
            {kFounders, to_hex(hello.founding_digest)},
            {kProcess, to_hex(hello.process)},
            {kKnowsUpTo, to_hex(hello.knows_up_to.value)},
-           {kPeerUrls, joined(hello.peer_urls)},
+           {kPeerUrls, config::join(hello.peer_urls)},
            {kRecorded, hello.are_urls_recorded ? "1" : "0"},
-           {kFallback, joined(hello.fallback_urls)}}};
+           {kFallback, config::join(hello.fallback_urls)}}};
 }
 
 Result<Hello> read_hello(const HttpRequest& request) {
