@@ -28,9 +28,8 @@ template <class Number>
 [[nodiscard]] std::optional<Number> parse_number(std::string_view text,
                                                  std::same_as<int> auto... base) {
   Number number = 0;
-  const char* const last = text.data() + text.size();
-  const auto [end, ec] = std::from_chars(text.data(), last, number, base...);
-  if (ec != std::errc() || end != last) return std::nullopt;
+  const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), number, base...);
+  if (ec != std::errc() || end != text.data() + text.size()) return std::nullopt;
   return number;
 }
 
