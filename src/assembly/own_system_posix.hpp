@@ -1,4 +1,4 @@
-// What only Linux tells about the machine and the process. Elsewhere the results are empty.
+// What /proc tells about the machine and the process. Without it the results are empty.
 #pragma once
 
 #include <filesystem>

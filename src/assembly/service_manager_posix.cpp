@@ -12,7 +12,6 @@
 #include "raftkit/result.hpp"
 
 #include "assembly/service_manager.hpp"
-#include "transport/asio.hpp"
 
 namespace raftkit::assembly {
 
@@ -23,11 +22,7 @@ constexpr timeval kNotifyTimeout{5, 0};
 
 /// Returns 0 or an errno.
 int send_datagram(const sockaddr_un& target, socklen_t target_size, std::string_view text) {
-#if defined(__linux__) && !defined(RAFTKIT_POSIX)
   const int sender = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-#else
-  const int sender = transport::make_private(::socket(AF_UNIX, SOCK_DGRAM, 0));
-#endif
   if (sender < 0) return errno;
   (void)::setsockopt(sender, SOL_SOCKET, SO_SNDTIMEO, &kNotifyTimeout, sizeof kNotifyTimeout);
   // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): the socket API requires it
@@ -47,10 +42,9 @@ Result<void> send_state(std::string_view address, std::string_view state) {
   // A path ends with a zero byte. An abstract name begins with one, and its length counts.
   const std::size_t end_bytes = is_abstract ? 0 : 1;
   const std::size_t max_bytes = sizeof target.sun_path - end_bytes;
-  if (address.size() > max_bytes) {
-    const std::string limit = std::to_string(max_bytes);  // g++ 14 wrongly warns of a temporary.
-    return Error(Errc::invalid_option, "the address can have at most " + limit + " bytes");
-  }
+  if (address.size() > max_bytes)
+    return Error(Errc::invalid_option,
+                 "the address can have at most " + std::to_string(max_bytes) + " bytes");
   target.sun_family = AF_UNIX;
   address.copy(std::data(target.sun_path), address.size());
   if (is_abstract) target.sun_path[0] = '\0';

@@ -31,15 +31,13 @@ class SignalsBlocked {
   sigset_t before_{};
 };
 
-/// `name` has at most 15 characters, and `top -H` and debuggers show it on Linux. Throws
+/// `name` has at most 15 characters, and `top -H` and debuggers show it. Throws
 /// std::system_error, as std::thread does.
 template <class Body>
-[[nodiscard]] std::thread start_thread([[maybe_unused]] const char* name, Body&& body) {
+[[nodiscard]] std::thread start_thread(const char* name, Body&& body) {
   const SignalsBlocked blocked;
   std::thread thread(std::forward<Body>(body));
-#if defined(__linux__) && !defined(RAFTKIT_POSIX)
   (void)::pthread_setname_np(thread.native_handle(), name);
-#endif
   return thread;
 }
 

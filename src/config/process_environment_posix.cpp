@@ -5,9 +5,6 @@
 
 #include "base/text/text.hpp"
 
-// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): POSIX puts it in no header
-extern "C" char** environ;
-
 namespace raftkit::config {
 
 Environment process_environment() {

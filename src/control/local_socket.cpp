@@ -1,3 +1,5 @@
+// The socket is abstract, because a socket file would make many ways to copy the directory fail.
+// Such a socket has no permissions, so each side checks the other's user.
 #include "control/local_socket.hpp"
 
 #include <cerrno>
@@ -7,6 +9,8 @@
 #include <sys/un.h>
 #include <system_error>
 #include <unistd.h>
+
+#include "raftkit/detail/text.hpp"
 
 namespace raftkit::control {
 
@@ -40,9 +44,8 @@ Result<Address> address_of(const std::string& directory) {
         Errc::not_found,
         directory + " is not the data directory of a member: name the right one with --data-dir");
   }
-  Address address{socket_name(directory, lock), lock};
-  if (address.name.size() < sizeof(sockaddr_un::sun_path)) return address;
-  return Error(Errc::io_error, address.name + " is too long for a socket");
+  // The member keeps its lock file open, so no other file has that inode.
+  return Address{'\0' + format_text("raftkit/{}/{}", lock.st_dev, lock.st_ino), lock};
 }
 
 Error give_up(int descriptor, const std::string& why) {
@@ -55,20 +58,15 @@ Error give_up(int descriptor, const std::string& why) {
 Result<int> listen_locally(const std::string& data_directory) {
   const auto address = address_of(data_directory);
   if (!address) return address.error();
-  const bool is_file = address->name.front() != '\0';
-  if (is_file) (void)::unlink(address->name.c_str());
-  const int descriptor = open_local();
-  if (address->use(::bind, descriptor) &&
-      (!is_file || ::chmod(address->name.c_str(), S_IRUSR | S_IWUSR) == 0) &&
-      ::listen(descriptor, SOMAXCONN) == 0)
-    return descriptor;
+  const int descriptor = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (address->use(::bind, descriptor) && ::listen(descriptor, SOMAXCONN) == 0) return descriptor;
   return give_up(descriptor, std::generic_category().message(errno));
 }
 
 Result<int> connect_locally(const std::string& data_directory) {
   const auto address = address_of(data_directory);
   if (!address) return address.error();
-  const int descriptor = open_local();
+  const int descriptor = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
   const timeval patience{5, 0};  // for a listener that accepts nothing, or reads nothing
   (void)::setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
   if (!address->use(::connect, descriptor)) {

@@ -17,8 +17,6 @@ namespace raftkit::control {
 /// root.
 [[nodiscard]] Result<std::string> identify_caller(int descriptor);
 
-// --- what differs between systems
-
 struct OtherSide {
   uid_t user = 0;
   std::string text;
@@ -26,12 +24,10 @@ struct OtherSide {
   pid_t process = 0;
 };
 
-[[nodiscard]] std::string socket_name(const std::string& directory, const struct stat& lock);
-[[nodiscard]] int open_local();
 [[nodiscard]] OtherSide other_side(int descriptor);
 /// Returns whether a server of another user is the member that has locked that file.
 [[nodiscard]] bool is_member(const OtherSide& server, const struct stat& lock);
-/// Returns the name of the running program, or an empty text.
+/// Returns the name of the running program.
 [[nodiscard]] std::string program_name();
 
 }  // namespace raftkit::control

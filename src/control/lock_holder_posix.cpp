@@ -6,8 +6,6 @@
 
 namespace raftkit::control {
 
-#if defined(__linux__) && !defined(RAFTKIT_POSIX)
-
 /// The file's owner proves nothing, because the member may see it through an ID-mapped mount, a
 /// group or an ACL. The kernel shows root which process holds the lock. That process must also have
 /// the socket's user, because a process ID can be used again.
@@ -31,14 +29,5 @@ bool is_member(const OtherSide& server, const struct stat& lock) {
   }
   return false;
 }
-
-#else
-
-/// These systems have no ID-mapped mounts.
-bool is_member(const OtherSide& server, const struct stat& lock) {
-  return server.user == lock.st_uid;
-}
-
-#endif
 
 }  // namespace raftkit::control

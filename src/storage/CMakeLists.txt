@@ -2,7 +2,7 @@
 raftkit_layer(wal
   SOURCES log_changes.cpp log_shape.cpp memory_log.cpp memory_log_storage.cpp
           disk/counting_disk.cpp disk/disk.cpp disk/overlay_disk.cpp disk/posix_disk.cpp disk/posix_file.cpp
-          disk/file_calls_posix.cpp disk/unsynced_disk.cpp disk/zero_ahead_file.cpp
+          disk/unsynced_disk.cpp disk/zero_ahead_file.cpp
           snapshots/backup_file.cpp snapshots/file_group_stores.cpp snapshots/memory_group_stores.cpp
           snapshots/archive_format.cpp snapshots/archive_packer.cpp snapshots/archive_unpacker.cpp
           snapshots/file_snapshots.cpp snapshots/state_directories.cpp snapshots/unpacking_store.cpp

@@ -23,8 +23,7 @@ using asio::ip::tcp;
 using Clock = std::chrono::steady_clock;
 
 // The sockets that Asio opens or accepts survive exec, so that a child process would keep the peer
-// port. These three return a descriptor that does not, or -1 with errno.
-int make_private(int descriptor);
+// port. These two return a descriptor that does not, or -1 with errno.
 [[nodiscard]] int open_descriptor(const tcp& protocol);
 [[nodiscard]] int accept_descriptor(tcp::acceptor& acceptor);
 /// Returns two connected descriptors, which the caller must close. Errors: peer_unreachable.

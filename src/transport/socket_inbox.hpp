@@ -1,6 +1,7 @@
 // The way of a Tunnel's sockets from any thread to the transport's executor.
 #pragma once
 
+#include <fcntl.h>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -53,7 +54,8 @@ class SocketInbox {
       }
       tcp::socket socket(receiver->executor);
       if (!failed) {
-        socket.assign(tcp::v4(), make_private(descriptor), failed);
+        (void)::fcntl(descriptor, F_SETFD, FD_CLOEXEC);
+        socket.assign(tcp::v4(), descriptor, failed);
         if (failed) ::close(descriptor);
       }
       asio::post(receiver->executor,

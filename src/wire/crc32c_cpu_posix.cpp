@@ -5,7 +5,7 @@
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
-#elif defined(__AARCH64EL__) && !defined(__clang__) && defined(__linux__)
+#elif defined(__AARCH64EL__) && !defined(__clang__)
 #include <arm_acle.h>
 #include <sys/auxv.h>
 #endif
@@ -55,7 +55,7 @@ Crc32cFunction crc32c_of_cpu() {
   return __builtin_cpu_supports("sse4.2") ? crc32c_by_instruction : nullptr;
 }
 
-#elif defined(__AARCH64EL__) && !defined(__clang__) && defined(__linux__)
+#elif defined(__AARCH64EL__) && !defined(__clang__)
 
 namespace {
 

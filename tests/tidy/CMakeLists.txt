@@ -15,7 +15,7 @@ if(NOT RAFTKIT_SANITIZE)  # sanitizers bring symbols of their own
     raftkit_test(tidy/type_info COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_type_info.sh $<TARGET_FILE:kvstore>)
   endif()
 endif()
-foreach(rule IN ITEMS citations commits links log_events mutants mutexes platform python service_calls)
+foreach(rule IN ITEMS citations commits links log_events mutants mutexes python service_calls)
   raftkit_test(tidy/${rule}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_${rule}.py ${PROJECT_SOURCE_DIR})
 endforeach()

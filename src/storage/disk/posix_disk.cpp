@@ -10,7 +10,6 @@
 
 #include "raftkit/disk.hpp"
 
-#include "storage/disk/file_calls.hpp"
 #include "storage/disk/path.hpp"
 #include "storage/disk/posix_file.hpp"
 
@@ -136,8 +135,7 @@ class PosixDisk final : public Disk {
   Result<void> sync_directory(const std::string& path) override {
     const Descriptor directory = open_descriptor(path, O_RDONLY | O_DIRECTORY);
     if (!directory.is_open()) return system_error("open directory", path, errno);
-    const int result =
-        without_interruption([&] { return posix::sync_entries(directory.number()); });
+    const int result = without_interruption([&] { return ::fsync(directory.number()); });
     if (result != 0) return system_error("fsync directory", path, errno);
     return {};
   }

@@ -8,7 +8,6 @@
 #include <system_error>
 #include <unistd.h>
 
-#include "storage/disk/file_calls.hpp"
 #include "storage/disk/zero_ahead_file.hpp"
 
 namespace raftkit::storage::posix {
@@ -18,10 +17,16 @@ namespace {
 /// A bad sector gives EIO, as does a wrong checksum on ZFS and Btrfs. ext4 and XFS report their
 /// damaged metadata with the other two.
 bool means_lost_data(int number) {
-#ifdef EUCLEAN
-  if (number == EUCLEAN) return true;
-#endif
-  return number == EIO || number == EBADMSG;
+  return number == EIO || number == EUCLEAN || number == EBADMSG;
+}
+
+/// Whether creating a file in `directory` fails for lack of space. False if that cannot be tried
+/// without leaving a trace.
+bool refuses_new_files(const char* directory) {
+  const int file = ::open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0);
+  if (file < 0) return errno == ENOSPC || errno == EDQUOT;
+  ::close(file);
+  return false;
 }
 
 Errc errc_of(int number) {
@@ -90,7 +95,7 @@ class PosixWritableFile final : public WritableFile {
 
   Result<void> sync() override {
     unsynced_bytes_ = 0;
-    const int result = without_interruption([&] { return sync_data(file_.number()); });
+    const int result = without_interruption([&] { return ::fdatasync(file_.number()); });
     if (result != 0) return system_error("fsync", path_, errno);
     return {};
   }
@@ -104,7 +109,8 @@ class PosixWritableFile final : public WritableFile {
   void note_unsynced(std::size_t bytes) {
     constexpr std::uint64_t kStepBytes = 512 << 10;
     const std::uint64_t before = std::exchange(unsynced_bytes_, unsynced_bytes_ + bytes);
-    if (before / kStepBytes != unsynced_bytes_ / kStepBytes) start_writeback(file_.number());
+    if (before / kStepBytes != unsynced_bytes_ / kStepBytes)
+      (void)::sync_file_range(file_.number(), 0, 0, SYNC_FILE_RANGE_WRITE);
   }
 
   /// 0 or an errno.
@@ -114,8 +120,11 @@ class PosixWritableFile final : public WritableFile {
     struct statvfs status{};
     if (::fstatvfs(file_.number(), &status) == 0 && size - size_ > free_bytes(status))
       return ENOSPC;
-    const int result =
-        without_interruption([&] { return reserve_space(file_.number(), size_, size - size_); });
+    // Not posix_fallocate: where the file system cannot allocate, it writes one byte per block.
+    const int result = without_interruption([&] {
+      return ::fallocate(
+          file_.number(), 0, static_cast<off_t>(size_), static_cast<off_t>(size - size_));
+    });
     if (result == 0) return 0;
     return errno == EOPNOTSUPP ? write_zeros(size_, size) : errno;
   }
