@@ -42,7 +42,7 @@ NodeId elect() {
       if (replica.leads()) leader = id;
     return leader != NodeId{};
   });
-  std::cout << "node " << to_string(leader) << " leads\n";
+  std::println("node {} leads", leader);
   return leader;
 }
 
@@ -53,7 +53,7 @@ void agree_on(const std::string& state) {
     });
   });
   for (const auto& [id, replica] : running)
-    std::cout << "node " << to_string(id) << " holds" << replica.state() << "\n";
+    std::println("node {} holds{}", id, replica.state());
 }
 
 void play() {
@@ -66,14 +66,14 @@ void play() {
 
   running.at(first).propose("never");  // reaches its own disk and nobody else
   kill(first);
-  std::cout << "node " << to_string(first) << " is killed\n";
+  std::println("node {} is killed", first);
   const NodeId second = elect();
   running.at(second).propose("three");
   running.at(second).propose("four");
   agree_on(" one two three four");
 
   start(first);
-  std::cout << "node " << to_string(first) << " is back\n";
+  std::println("node {} is back", first);
   agree_on(" one two three four");
   running.at(first).read(ReadId{1});
   run_until([] { return network.empty(); });
@@ -85,7 +85,7 @@ int main() {
   try {
     play();
   } catch (const std::exception& failed) {
-    std::cerr << failed.what() << "\n";
+    std::println(stderr, "{}", failed.what());
     return 1;
   }
 }

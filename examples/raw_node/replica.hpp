@@ -6,9 +6,9 @@
 
 #include <algorithm>
 #include <deque>
-#include <iostream>
 #include <map>
 #include <memory>
+#include <print>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -178,16 +178,15 @@ class Replica {
     // Committed in another term, the place went to another leader's entry.
     for (auto own = proposed_.find(applied_); own != proposed_.end();
          own = proposed_.find(applied_)) {
-      std::cout << "node " << to_string(id_)
-                << (own->second == entry.id.term ? " committed " : " lost ")
-                << to_string(EntryId{own->second, applied_}) << "\n";
+      const char* const fate = own->second == entry.id.term ? "committed" : "lost";
+      std::println("node {} {} {}", id_, fate, EntryId{own->second, applied_});
       proposed_.erase(own);
     }
   }
 
   bool maybe_answer(const ReadReady& read) {
     if (read.index > applied_) return false;
-    std::cout << "node " << to_string(id_) << " reads" << state_ << "\n";
+    std::println("node {} reads{}", id_, state_);
     return true;
   }
 

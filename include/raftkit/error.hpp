@@ -5,6 +5,7 @@
 
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <type_traits>
 
 #include <boost/system/error_code.hpp>
@@ -20,6 +21,9 @@ using boost::system::error_code;
 ///
 /// Whether a failed call may have done its work depends on the call as well as on the code.
 /// docs/reference/errors.md has the table.
+///
+/// An Errc converts to Boost's `error_code` and to `std::error_code`. `std::print` prints what it
+/// means.
 enum class Errc {
   // What became of a request.
   /// The call needs the leader, and this node is not the leader.
@@ -96,8 +100,8 @@ enum class Errc {
 [[nodiscard]] error_code make_error_code(Errc code) noexcept;
 
 /// An error code and the words that make it useful: which file, which option, which value.
-/// The text is for people and may change; decide on the code. `<<` prints message(), unless the
-/// program has an operator of its own.
+/// The text is for people and may change; decide on the code, as `==` does. `std::print` and `<<`
+/// print message(), unless the program has a formatter or an operator of its own.
 class [[nodiscard]] Error {
  public:
   Error(Errc code)
@@ -114,6 +118,7 @@ class [[nodiscard]] Error {
   friend bool operator==(const Error& error, Errc code) {
     return error.code_ == make_error_code(code);
   }
+  friend bool operator==(const Error& one, const Error& other) { return one.code_ == other.code_; }
 
  private:
   error_code code_;
@@ -129,3 +134,13 @@ struct detail::Printer<Error> {
 
 template <>
 struct boost::system::is_error_code_enum<raftkit::Errc> : std::true_type {};
+
+template <>
+struct std::is_error_code_enum<raftkit::Errc> : std::true_type {};
+
+template <std::same_as<raftkit::Errc> Code>
+struct std::formatter<Code> : std::formatter<std::string_view> {
+  auto format(Code code, auto& context) const {
+    return std::formatter<std::string_view>::format(make_error_code(code).message(), context);
+  }
+};

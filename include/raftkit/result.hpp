@@ -1,96 +1,130 @@
-// A value or the reason why there is none. Member names are those of C++23's std::expected, so that
-// one day it can be an alias.
+// A value or the reason why there is none.
 //
 // Tier: start.
 #pragma once
 
-#include <cstdlib>
+#include <concepts>
+#include <expected>
+#include <memory>
+#include <system_error>
 #include <type_traits>
 #include <utility>
-#include <variant>
 
 #include "raftkit/error.hpp"
 
 namespace raftkit {
 
-/// Holds either a T or an Error. Reading the one that is not there throws std::bad_variant_access,
-/// which is a defect of the caller.
 template <class T>
-class [[nodiscard]] Result {
- public:
-  using value_type = T;
-  using error_type = Error;
+class Result;
 
-  template <class U = T>
-    requires std::is_constructible_v<T, U&&> && (!std::is_same_v<std::remove_cvref_t<U>, Result>) &&
-             (!std::is_same_v<std::remove_cvref_t<U>, Error>) &&
-             (!std::is_same_v<std::remove_cvref_t<U>,
-                              Errc>)
-  Result(U&& value)  // NOLINT(google-explicit-constructor): returning the value is the point
-      : state_(std::in_place_index<0>, std::forward<U>(value)) {}
-  /// A result whose value converts, e.g. std::unique_ptr<Derived>.
+}  // namespace raftkit
+
+// libstdc++ must know that a Result is a std::expected. Otherwise and_then() and or_else() refuse a
+// function that returns one, and std::expected<bool, Error>(failed) holds `false` as its value.
+template <class T>
+inline constexpr bool std::__expected::__is_expected<raftkit::Result<T>> = true;
+
+namespace raftkit {
+
+namespace detail {
+
+template <class T, class E>
+void is_expected(const std::expected<T, E>&);
+template <class E>
+void is_expected(const std::unexpected<E>&);
+
+/// Such a type can report a failure, so it must not turn into a value.
+template <class U>
+concept Outcome = std::same_as<U, Error> || std::same_as<U, Errc> || std::same_as<U, error_code> ||
+                  std::same_as<U, std::error_code> ||
+                  requires(const U& outcome) { detail::is_expected(outcome); };
+
+/// An `operator bool` says whether something has succeeded or exists, which is no value either.
+template <class U, class T>
+concept ValueOf = std::same_as<std::remove_cvref_t<U>, T> ||
+                  (!Outcome<std::remove_cvref_t<U>> && std::is_constructible_v<T, U> &&
+                   (!std::same_as<T, bool> || std::is_convertible_v<U, bool>));
+
+/// Throws std::bad_expected_access<Error>.
+[[noreturn, gnu::cold]] void throw_missing_value(const Error& error);
+[[noreturn, gnu::cold]] void throw_missing_error();
+/// Returns an Error whose code is 0. Each thread has its own, so the caller may move from it.
+[[nodiscard, gnu::cold]] Error& empty_error();
+
+}  // namespace detail
+
+/// A `std::expected<T, Error>` that a function can make with `return value`, `return Errc::stopped`
+/// or `return other.error()`. It converts to and from that `std::expected`, and no error ever
+/// converts to a value.
+///
+/// Every access is checked: reading the value of a failure, or the error of a success, throws
+/// `std::bad_expected_access<Error>`, which is a defect of the caller. Only a successful
+/// `Result<void>` has an `error()`, whose code is 0.
+template <class T>
+class [[nodiscard]] Result : public std::expected<T, Error> {
+  using Base = std::expected<T, Error>;
+
+ public:
+  // NOLINTBEGIN(google-explicit-constructor): returning a value or an error is the point
+  Result()
+    requires std::is_void_v<T>
+  = default;
+  template <detail::ValueOf<T> U = T>
+  Result(U&& value) : Base(std::in_place, std::forward<U>(value)) {}
+  Result(Error error) : Base(std::unexpect, std::move(error)) {}
+  Result(Errc code) : Base(std::unexpect, code) {}
+  template <std::convertible_to<Error> E>
+  Result(std::unexpected<E> failure) : Base(std::unexpect, std::move(failure).error()) {}
+  /// Takes a `std::expected` or a Result whose value converts to T, such as a `std::unique_ptr` to
+  /// a derived class.
   template <class U>
-    requires std::is_convertible_v<U&&, T> && (!std::is_constructible_v<T, Result<U> &&>)
-  /// Converts a result whose value converts to T, such as a `std::unique_ptr` to a derived
-  /// class.
-  Result(Result<U>&& other)  // NOLINT(google-explicit-constructor): as the values themselves
-      : state_(other ? State(std::in_place_index<0>, *std::move(other))
-                     : State(std::in_place_index<1>, std::move(other).error())) {}
-  Result(Error error)  // NOLINT(google-explicit-constructor): returning the error is the point
-      : state_(std::in_place_index<1>, std::move(error)) {}
-  Result(Errc code)  // NOLINT(google-explicit-constructor): as above
-      : state_(std::in_place_index<1>, Error(code)) {}
+    requires std::is_convertible_v<U, T>
+  Result(std::expected<U, Error> other) : Base(converted(std::move(other))) {}
+  // NOLINTEND(google-explicit-constructor)
+  template <class... Arguments>
+  explicit Result(std::in_place_t tag, Arguments&&... arguments)
+      : Base(tag, std::forward<Arguments>(arguments)...) {}
+  template <class... Arguments>
+  explicit Result(std::unexpect_t tag, Arguments&&... arguments)
+      : Base(tag, std::forward<Arguments>(arguments)...) {}
 
-  [[nodiscard]] bool has_value() const { return state_.index() == 0; }
-  [[nodiscard]] explicit operator bool() const { return has_value(); }
+  template <class Self>
+  [[nodiscard]] decltype(auto) operator*(this Self&& self) {
+    if (!self.has_value()) detail::throw_missing_value(self.Base::error());
+    return std::forward<Self>(self).Base::operator*();
+  }
+  [[nodiscard]] auto* operator->(this auto&& self) { return std::addressof(*self); }
 
-  [[nodiscard]] T& value() & { return std::get<0>(state_); }
-  [[nodiscard]] const T& value() const& { return std::get<0>(state_); }
-  [[nodiscard]] T&& value() && { return std::get<0>(std::move(state_)); }
-  [[nodiscard]] T& operator*() & { return std::get<0>(state_); }
-  [[nodiscard]] const T& operator*() const& { return std::get<0>(state_); }
-  [[nodiscard]] T&& operator*() && { return std::get<0>(std::move(state_)); }
-  [[nodiscard]] T* operator->() { return &std::get<0>(state_); }
-  [[nodiscard]] const T* operator->() const { return &std::get<0>(state_); }
-
-  [[nodiscard]] const Error& error() const& { return std::get<1>(state_); }
-  [[nodiscard]] Error&& error() && { return std::get<1>(std::move(state_)); }
-
- private:
-  using State = std::variant<T, Error>;
-  State state_;
-};
-
-/// Success, or the reason why not.
-template <>
-class [[nodiscard]] Result<void> {
- public:
-  using value_type = void;
-  using error_type = Error;
-
-  Result() = default;
-  Result(Error error)  // NOLINT(google-explicit-constructor): returning the error is the point
-      : error_(std::move(error)), failed_(true) {}
-  Result(Errc code) : Result(Error(code)) {}  // NOLINT(google-explicit-constructor): as above
-
-  [[nodiscard]] bool has_value() const { return !failed_; }
-  [[nodiscard]] explicit operator bool() const { return !failed_; }
-  void value() const {
-#ifdef __cpp_exceptions
-    if (failed_) throw std::bad_variant_access();
-#else
-    if (failed_) std::abort();
-#endif
+  [[nodiscard]] const Error& error() const& {
+    return this->has_value() ? error_of_success() : Base::error();
+  }
+  [[nodiscard]] Error&& error() && {
+    return std::move(this->has_value() ? error_of_success() : Base::error());
   }
 
-  /// Returns the error of a result that has failed.
-  [[nodiscard]] const Error& error() const& { return error_; }
-  /// Moves the error out of a result that has failed.
-  [[nodiscard]] Error&& error() && { return std::move(error_); }
+  /// Does what `std::expected::transform` does, and returns a Result.
+  template <class Self, class Function>
+  [[nodiscard]] auto transform(this Self&& self, Function&& function) {
+    auto made = std::forward<Self>(self).Base::transform(std::forward<Function>(function));
+    return Result<typename decltype(made)::value_type>(std::move(made));
+  }
 
  private:
-  Error error_{error_code{}};
-  bool failed_ = false;
+  // The conversion of std::expected would store a failure in a T that accepts anything.
+  template <class U>
+  static Base converted(std::expected<U, Error>&& other) {
+    if constexpr (std::is_same_v<U, T>) {
+      return std::move(other);
+    } else {
+      return other ? Base(std::in_place, *std::move(other))
+                   : Base(std::unexpect, std::move(other).error());
+    }
+  }
+
+  static Error& error_of_success() {
+    if constexpr (!std::is_void_v<T>) detail::throw_missing_error();
+    return detail::empty_error();
+  }
 };
 
 }  // namespace raftkit

@@ -19,8 +19,8 @@ namespace raftkit {
 
 namespace detail {
 
-/// A 64-bit number with a name. Immutable value; converts to nothing. `<<` prints it as
-/// to_string() does, or else in decimal.
+/// A 64-bit number with a name. Immutable value; converts to nothing. `std::print` and `<<` print
+/// it as to_string() does, or else in decimal.
 template <class Tag>
 struct StrongInt {
   constexpr StrongInt() = default;
@@ -118,7 +118,7 @@ template <std::same_as<GroupId> Id>
 [[nodiscard]] std::string to_string(Id group) {
   return std::to_string(group.value);
 }
-/// "term/index". `<<` prints the same.
+/// "term/index". `std::print` and `<<` print the same.
 [[nodiscard]] std::string to_string(const EntryId& entry);
 
 namespace detail {

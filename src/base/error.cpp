@@ -1,5 +1,7 @@
 #include "raftkit/error.hpp"
 
+#include "raftkit/result.hpp"
+
 namespace raftkit {
 
 namespace {
@@ -75,6 +77,19 @@ const boost::system::error_category& error_category() noexcept {
 
 error_code make_error_code(Errc code) noexcept {
   return {static_cast<int>(code), error_category()};
+}
+
+void detail::throw_missing_value(const Error& error) {
+  throw std::bad_expected_access(error);
+}
+
+void detail::throw_missing_error() {
+  throw_missing_value({Errc::invariant_violated, "error() was called on a Result with a value"});
+}
+
+Error& detail::empty_error() {
+  thread_local Error empty{error_code()};
+  return empty;
 }
 
 }  // namespace raftkit

@@ -1,9 +1,16 @@
-// The operator<< of all of raftkit's printable types. A program's own operator takes precedence.
+// The operator<< and the std::formatter of all of raftkit's printable types. A program's own take
+// precedence.
 #pragma once
 
+// clang-format off: the check of the toolchain comes before the headers that need it
+#include "raftkit/version.hpp"
+// clang-format on
+
 #include <concepts>
+#include <format>
 #include <iosfwd>
 #include <string>
+#include <string_view>
 
 namespace raftkit {
 
@@ -46,3 +53,11 @@ Stream& operator<<(Stream& out, const volatile Value& value) {
 using detail::operator<<;
 
 }  // namespace raftkit
+
+template <raftkit::detail::Printable Value>
+struct std::formatter<Value> : std::formatter<std::string_view> {
+  auto format(const Value& value, auto& context) const {
+    return std::formatter<std::string_view>::format(raftkit::detail::Printer<Value>::text_of(value),
+                                                    context);
+  }
+};

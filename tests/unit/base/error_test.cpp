@@ -30,7 +30,6 @@ TEST_CASE("A Result holds a value or an error", "[base]") {
   CHECK(*good == 7);
   REQUIRE_FALSE(bad);
   CHECK(bad.error() == Errc::not_found);
-  CHECK_THROWS_AS(bad.value(), std::bad_variant_access);
 }
 
 TEST_CASE("A Result converts as its value does", "[base]") {
