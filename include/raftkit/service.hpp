@@ -598,7 +598,7 @@ class Replica {
     using Value = std::invoke_result_t<decltype(at), const Machine&, ReadPosition>;
     return detail::answer_to<Value>(callee(), std::move(done), [&](detail::Answer<Value> answer) {
       const auto value = std::make_shared<Result<Value>>(Errc::stopped);
-      auto give = [value, to = std::move(answer.give)](const Result<void>& outcome) {
+      auto give = [value, to = std::move(answer.give)](const Result<void>& outcome) mutable {
         outcome ? to(std::move(*value)) : to(outcome.error());
       };
       (this->*start)({std::move(give), answer.is_callback},

@@ -39,7 +39,7 @@ Result<void> tell_node(RunningService& service,
 template <class Look>
 auto keeping_message(Answer<void>& answer, const StateMachine& machine, Look look) {
   const auto thrown = std::make_shared<std::string>();
-  answer.give = [thrown, give = std::move(answer.give)](const Result<void>& outcome) {
+  answer.give = [thrown, give = std::move(answer.give)](const Result<void>& outcome) mutable {
     give(outcome || thrown->empty() ? outcome : Error(outcome.error().code(), *thrown));
   };
   return [thrown, &machine, look = std::move(look)](const ReadPosition& position = {}) {
@@ -186,7 +186,7 @@ void Replica::start_propose_in_term(Answer<ProposeResult> answer,
     if (clock != nullptr && !command.empty()) {
       if (auto plain = encode_plain_command(command, clock->now())) command = *std::move(plain);
       token.target.answer.give =
-          [give = std::move(token.target.answer.give)](const Result<ProposeResult>& done) {
+          [give = std::move(token.target.answer.give)](const Result<ProposeResult>& done) mutable {
             const auto inner = done ? decode_session_answer(done->result) : done.error();
             inner ? give(ProposeResult{done->index, inner->response}) : give(inner.error());
           };
@@ -274,7 +274,7 @@ void Replica::start_capture(Answer<std::unique_ptr<SnapshotSource>> answer,
                             const CallLimits& limits) const {
   on_node(*service_, group_, std::move(answer), limits, [&](const auto& node, auto token) {
     token.target.answer.give = [give = std::move(token.target.answer.give),
-                                held = token.target.held](auto source) {
+                                held = token.target.held](auto source) mutable {
       if (!source) return give(source.error());
       give(std::make_unique<HeldSource>(held, *std::move(source)));
     };

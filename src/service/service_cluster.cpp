@@ -77,12 +77,12 @@ Result<void> change_list(serving::RunningService& service,
   if (use == nullptr) return Errc::stopped;
   placement::Placement* cluster = service.cluster();
   if (cluster == nullptr) return not_placed();
-  return detail::answer_to<void>(
-      {&service}, detail::Wait{}, [&](const detail::Answer<void>& answer) {
-        cluster->change(
-            change,
-            {with_limits(limits, answer.give), cluster->executor(), detail::Effect::unknown});
-      });
+  return detail::answer_to<void>({&service}, detail::Wait{}, [&](detail::Answer<void> answer) {
+    cluster->change(change,
+                    {with_limits(limits, std::move(answer.give)),
+                     cluster->executor(),
+                     detail::Effect::unknown});
+  });
 }
 
 }  // namespace
@@ -147,7 +147,7 @@ void Replica::start_watch(detail::Answer<Bytes> answer,
                           Bytes known) const {
   runtime::WatchCall call{group_, std::move(question), std::move(known), {}};
   answer.give = [give = std::move(answer.give), group = group_, is_unchanged = call.is_unchanged](
-                    Result<Bytes> result) {
+                    Result<Bytes> result) mutable {
     if (result || result.error() != Errc::timed_out || *is_unchanged)
       return give(std::move(result));
     give(Error(Errc::no_leader,

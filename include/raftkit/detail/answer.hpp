@@ -2,7 +2,6 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <optional>
 #include <type_traits>
 #include <utility>
@@ -33,7 +32,7 @@ struct Wait {};
 /// Receives the result of a call.
 template <class T>
 struct Answer {
-  std::function<void(Result<T>)> give;
+  std::move_only_function<void(Result<T>)> give;
   bool is_callback = false;  ///< `give` is the application's code, and may block.
 };
 
@@ -50,11 +49,7 @@ void answer_to(const Callee& /*callee*/, Done done, const Start& start) {
     static_assert(std::is_invocable_v<Done&, Result<T>>,
                   "the callback must take one argument, which is the call's raftkit::Result");
   } else {
-    // std::function would refuse a callback that cannot be copied.
-    start(Answer<T>{[own = std::make_shared<Done>(std::move(done))](Result<T> given) {
-                      (*own)(std::move(given));
-                    },
-                    true});
+    start(Answer<T>{std::move(done), true});
   }
 }
 
