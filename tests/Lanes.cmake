@@ -13,7 +13,7 @@ set(RAFTKIT_LONG_PARTS simulations faults upgrade packages seeds clusters older 
 set(RAFTKIT_PART_simulations "property/.*_release")
 set(RAFTKIT_PART_faults "cluster/(faults_long|witness_under_faults_3|placed_faults|placed_full_disks.*|kubernetes|.*_quarter)")
 set(RAFTKIT_PART_upgrade "cluster/(mixed_versions|quota_upgrade)" "cluster/(released_data|placed_upgrade)_${RAFTKIT_PREVIOUS_VERSION}")
-set(RAFTKIT_PART_packages "package/(containers|debian|on_bare_debian|released_examples|outside_(queue|sqlite|metastore|respkv|workq|seats))")
+set(RAFTKIT_PART_packages "package/(containers|debian|on_bare_debian|released_examples|outside_(queue|sqlite|metastore|respkv|workq|seats|catalog))")
 set(RAFTKIT_PART_seeds "property/(.*_model_large|.*_many.*)")
 set(RAFTKIT_PART_clusters
   "cluster/(site_loss_[35]|witness_under_faults_5|shards_faults_1000|auth_guards_stalls|.*_long)"

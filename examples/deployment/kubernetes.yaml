@@ -65,7 +65,7 @@ spec:
                 matchLabels: {app.kubernetes.io/name: word-count}
       containers:
         - name: word-count
-          image: word-count:0.8.0
+          image: word-count:0.9.0
           command:
             - sharded-word-count
             - --name=$(POD)

@@ -2,7 +2,7 @@
 # Builds programs that were written for a released version against today's installed library, and runs them.
 #
 # usage: released.sh BUILD-DIRECTORY SCRATCH-DIRECTORY PORT examples COMMIT
-#        released.sh BUILD-DIRECTORY SCRATCH-DIRECTORY PORT queue|sqlite|ledger|metastore|respkv|workq|seats SOURCE-DIRECTORY
+#        released.sh BUILD-DIRECTORY SCRATCH-DIRECTORY PORT queue|sqlite|ledger|metastore|respkv|workq|seats|catalog SOURCE-DIRECTORY
 set -euo pipefail
 root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 rm -rf "$2" && mkdir -p "$2"
@@ -36,7 +36,6 @@ case $4 in
     fi
     git -C "$root" archive "$5" examples | tar --extract
     cp "$root/tests/consumer/released_examples.cmake" examples/CMakeLists.txt
-    sed -i 's/{.added = raftkit::Member{\*member}}/raftkit::ReplicaOptions{}/' examples/shards/service.hpp # the changelog's upgrade step
     build examples
     build/raw_node/raw_node | diff examples/raw_node/expected.txt -
     build/simulated/simulated
@@ -55,7 +54,7 @@ case $4 in
     build "$5"
     ctest --test-dir build --output-on-failure
     ;;
-  ledger | metastore | respkv | workq | seats) "$5/run.sh" "$PWD/installed" "$PWD/build" ;;
+  ledger | metastore | respkv | workq | seats | catalog) "$5/run.sh" "$PWD/installed" "$PWD/build" ;;
   *) echo "released.sh: unknown program '$4'" >&2 && exit 2 ;;
 esac
 rm -r "$PWD"

@@ -49,7 +49,7 @@ endforeach()
 scenario(quota_upgrade 1200 --jobs 3 --compressing ${RAFTKIT_RELEASE_0.6.0} --extending ${RAFTKIT_RELEASE_0.7.0}
          NEEDS released_0.6.0 released_0.7.0)
 raftkit_test(cluster/outside_data
-  NEEDS shards raftkit-ctl $<TARGET_NAME_IF_EXISTS:replicated_sql> $<TARGET_NAME_IF_EXISTS:sharded-word-count>
+  NEEDS shards counter lease jobs raftkit-ctl $<TARGET_NAME_IF_EXISTS:replicated_sql> $<TARGET_NAME_IF_EXISTS:sharded-word-count>
   COMMAND {shared}/released/check $<TARGET_FILE:kvstore>)
 set_tests_properties(cluster/outside_data PROPERTIES RUN_SERIAL ON)  # It chooses its own ports.
 scenario(auth_guards 300 --jobs 3 NEEDS go-programs)
@@ -114,7 +114,7 @@ if(TARGET word-count)
     COMMAND ${full_disks} --directory ${CMAKE_CURRENT_BINARY_DIR}/placed_full_disks.data)
   raftkit_test(cluster/placed_full_disks_8 TIMEOUT 900 NEEDS raftkit-ctl
     COMMAND ${full_disks} --directory ${CMAKE_CURRENT_BINARY_DIR}/placed_full_disks_8.data --rocksdb-threads=8)
-  foreach(version IN ITEMS 0.6.0 ${RAFTKIT_PREVIOUS_VERSION})
+  foreach(version IN ITEMS 0.6.0 0.7.0 ${RAFTKIT_PREVIOUS_VERSION})
     raftkit_test(cluster/placed_upgrade_${version} TIMEOUT 900 NEEDS released_${version} raftkit-ctl raftkit-inspect
       COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/placed_upgrade.py --program $<TARGET_FILE:sharded-word-count>
               --older ${RAFTKIT_RELEASE_${version}} --directory ${CMAKE_CURRENT_BINARY_DIR}/placed_upgrade_${version}.data)

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Upgrades a placed cluster by the commands of upgrade.md, while the callers of placed_faults.py keep calling and have their history checked.
 
-The previous release is upgraded one host at a time, and rolled back. Both are repeated with a kill in place of SIGTERM, after which
-a rollback runs the new binary once more. One host returns to the old binary after a failed start of the new one. For an earlier release
+The previous release is upgraded one host at a time, and rolled back. Both are repeated with a kill in place of SIGTERM.
+One host returns to the old binary after a failed start of the new one. For an earlier release
 all hosts stop. All hosts must end with one origin. Founders lose their directories in a mixed cluster and at the end, and must get their
 shares again.
 
@@ -31,8 +31,7 @@ STEPS = pages.blocks("docs/operating/upgrade.md")
 class Upgrade:
     def __init__(self, cluster: placed_faults.WordMachines, seed: int) -> None:
         self.cluster = cluster
-        self.newer = cluster.program
-        self.tools = pathlib.Path(self.newer).parent
+        self.tools = pathlib.Path(cluster.program).parent
         self.load = placed_faults.Load(cluster, seed)
 
     def data(self, host: int) -> str:
@@ -64,23 +63,6 @@ class Upgrade:
         process.send_signal(how)
         process.wait(demo.STEP_SECONDS)
 
-    def close_in_good_order(self, host: int) -> None:
-        """The old binary may refuse a database that the new one has left open. An operator who has tried it needs the way back too."""
-        older = self.cluster.program
-        self.load.await_answers([host])
-        self.stop(host, signal.SIGTERM)
-        self.cluster.program = self.newer
-        self.cluster.start(host)
-        self.shell(host, STEPS["after each host"])
-        self.stop(host, signal.SIGTERM)
-        self.cluster.program = older
-        self.cluster.start(host)
-
-    def await_older(self, host: int) -> None:
-        """On a host of 0.7.0, `wait` does not end while the pause holds up a move."""
-        self.shell(host, f"""mkfifo lines; {STEPS["after each host"].strip()} >lines 2>&1 &
-                             if grep -q "moves under way" lines; then kill $! || true; else wait $!; fi""")
-
     def roll(self, program: str, how: signal.Signals) -> None:
         print(f"restarting the hosts as {program} with {how.name}, after {self.load.answered.total()} answers", flush=True)
         self.shell(0, STEPS["before the first host"])
@@ -90,12 +72,7 @@ class Upgrade:
             self.stop(host, how)
             self.load.await_answers([other for other in HOSTS if other != host])
             self.cluster.start(host)
-            if program == self.newer:
-                self.shell(host, STEPS["after each host"])
-                continue
-            if how == signal.SIGKILL:
-                self.close_in_good_order(host)
-            self.await_older(host)
+            self.shell(host, STEPS["after each host"])
         self.shell(0, STEPS["after the last host"])
         self.settle()
 

@@ -11,7 +11,7 @@ spec:
     seccompProfile: {type: RuntimeDefault}
   containers:
     - name: shell
-      image: kvstore:0.8.0
+      image: kvstore:0.9.0
       command: [sleep, "3600"]
       securityContext:
         allowPrivilegeEscalation: false

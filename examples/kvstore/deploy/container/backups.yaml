@@ -29,7 +29,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: kvstore:0.8.0
+              image: kvstore:0.9.0
               command:
                 - sh
                 - -ec

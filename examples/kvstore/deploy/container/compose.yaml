@@ -1,6 +1,6 @@
 # Three members on one machine, for development. See docs/kvstore/containers.md.
 x-member: &member
-  image: kvstore:0.8.0
+  image: kvstore:0.9.0
   restart: unless-stopped
   stop_grace_period: 15s
   read_only: true

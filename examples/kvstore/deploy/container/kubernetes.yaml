@@ -78,7 +78,7 @@ spec:
                 matchLabels: {app.kubernetes.io/name: kvstore}
       containers:
         - name: kvstore
-          image: kvstore:0.8.0
+          image: kvstore:0.9.0
           envFrom:
             - configMapRef: {name: kvstore}  # It is required, because after a restore it names the data directory.
           env:
