@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 file(STRINGS include/raftkit/version.hpp raftkit_version_lines REGEX "^#define RAFTKIT_VERSION_[A-Z]+ [0-9]+$")
 string(REGEX MATCHALL "[0-9]+" raftkit_version_parts "${raftkit_version_lines}")
 list(JOIN raftkit_version_parts . raftkit_version_text)
@@ -6,6 +6,10 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/raftkit/v
 set(raftkit_parent_version "${CMAKE_PROJECT_VERSION}")
 project(raftkit VERSION ${raftkit_version_text} LANGUAGES CXX
         DESCRIPTION "Raft consensus for C++23 with etcd's configuration semantics")
+include(src/cmake/RaftkitToolchain.cmake)
+if(raftkit_wrong_toolchain)
+  message(FATAL_ERROR "${raftkit_wrong_toolchain}")
+endif()
 if(NOT PROJECT_IS_TOP_LEVEL AND NOT raftkit_parent_version)  # project() has lent raftkit's version to the parent.
   foreach(part IN ITEMS "" _MAJOR _MINOR _PATCH _TWEAK)
     unset(CMAKE_PROJECT_VERSION${part} CACHE)
@@ -24,7 +28,6 @@ endif()
 option(RAFTKIT_WARNINGS_AS_ERRORS "Treat warnings as errors" ${RAFTKIT_BUILD_TESTS})
 option(RAFTKIT_PRECOMPILE "Precompile the headers of other libraries; g++" OFF)
 option(RAFTKIT_EDITED_ALONE "Compile a source with uncommitted changes outside its batch" OFF)
-option(RAFTKIT_POSIX "Use only the portable system calls, also on Linux" OFF)
 option(RAFTKIT_FUZZ "Build tests/fuzz for libFuzzer, and all else with its instrumentation; clang" OFF)
 set(RAFTKIT_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,undefined or thread")
 
@@ -57,6 +60,8 @@ else()
   add_subdirectory(src EXCLUDE_FROM_ALL)  # what nothing links is not compiled
 endif()
 
+# Some programs of the tests link no part of raftkit.
+add_link_options("$<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:${raftkit_runtime_options}>")
 if(RAFTKIT_BUILD_EXAMPLES)
   add_subdirectory(examples)
 endif()

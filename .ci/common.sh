@@ -23,10 +23,11 @@ configure_tests() {
 
 # lint [MINUTES]
 lint() {
-  ensure_packages clang-tidy flake8
+  ensure_packages flake8
+  ensure_clang clang-tidy-22
   configure_tests release
   python3 tests/tidy/check_flake8.py .
-  python3 tests/tidy/check_lint.py . build/release "$@"
+  python3 tests/tidy/check_lint.py . build/release "$RAFTKIT_CLANG_OPTION" "$@"
 }
 
 # The CPU time of all of this script's children that have ended.
@@ -71,6 +72,7 @@ logged() { "${@:2}" 2>&1 | tee "$1"; }
 # run_each STEP...: calls the script's run_step for each, also after a failure, and ends with what was skipped and the table.
 run_each() {
   local step failed=()
+  require_toolchain
   ensure_packages "${build_packages[@]}" "${kvstore_packages[@]}" "${quick_test_packages[@]}"
   mkdir -p build/long
   for step in "$@"; do

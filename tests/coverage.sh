@@ -5,7 +5,6 @@
 # usage: tests/coverage.sh [--min-branches PERCENT] [--missing]
 #   --min-branches PERCENT  fail if fewer of the branches are covered
 #   --missing               list what is not covered: file:line:column, the side of the branch, the line
-# environment: CLANGXX, LLVM_PROFDATA, LLVM_COV name the tools (clang++, llvm-profdata, llvm-cov)
 # shellcheck disable=SC1091,SC2154 # what debian_packages.sh defines
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -30,9 +29,10 @@ while [ $# -gt 0 ]; do
   shift
 done
 
-ensure_packages "${build_packages[@]}" libprotobuf-dev protobuf-compiler catch2 librapidcheck-dev python3 clang llvm
+ensure_packages "${build_packages[@]}" libprotobuf-dev protobuf-compiler catch2 librapidcheck-dev python3
+ensure_clang clang-22 llvm-22 libclang-rt-22-dev
 lock_build coverage
-configure_build coverage -DCMAKE_CXX_COMPILER="${CLANGXX:-clang++}"
+configure_build coverage
 cmake --build --preset coverage || fail "building failed; see the messages above"
 unlock_build
 
@@ -49,9 +49,9 @@ measure() {
     tail -n 40 "$profiles/$name.log" >&2
     fail "$name failed, see above; everything it said is in $profiles/$name.log"
   }
-  "${LLVM_PROFDATA:-llvm-profdata}" merge -sparse "$profiles/$name.profraw" -o "$profiles/$name.profdata"
+  llvm-profdata-22 merge -sparse "$profiles/$name.profraw" -o "$profiles/$name.profdata"
   for format in text:json lcov:lcov; do
-    "${LLVM_COV:-llvm-cov}" export -format="${format%:*}" -instr-profile="$profiles/$name.profdata" "$program" \
+    llvm-cov-22 export -format="${format%:*}" -instr-profile="$profiles/$name.profdata" "$program" \
       "$PWD/src/core" >"$profiles/$name.${format#*:}"
   done
   exports+=("$profiles/$name")

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Installs what is missing (Debian 12 or 13, as root) and says what, builds what the chosen tests need, and runs them.
+# It needs GCC 16 and CMake 4.4.
 #
 # usage: tests/run.sh                              the quick lane, as release -L quick
 #        tests/run.sh PRESET [CTEST-ARGUMENT...]   the chosen tests, or all but the long ones
@@ -23,6 +24,7 @@ esac
 preset=$1
 shift
 [[ $preset =~ ^(release|dev|debug|asan|tsan)$ ]] || fail "unknown preset '$preset'; one of: release, dev, debug, asan, tsan"
+require_toolchain
 try_packages "${build_packages[@]}" "${kvstore_packages[@]}" "${quick_test_packages[@]}"
 require_programs "${build_programs[@]}" python3 git patch setsid "etcdctl|curl"
 RAFTKIT_SEED=$(python3 tests/runner/selection.py seed)

@@ -33,7 +33,8 @@ simulate() {  # simulate PRESET: sets $trace
   echo "$1: $trace, $seeds seeds"
 }
 
-ensure_packages "${build_packages[@]}" "${test_packages[@]}" clang
+ensure_packages "${build_packages[@]}" "${test_packages[@]}"
+ensure_clang clang-22
 build release
 build clang
 build asan

@@ -23,7 +23,7 @@ jobs:
     outputs:
       checks: ${{ steps.list.outputs.checks }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - id: list
         env:
           IS_FULL: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
@@ -46,7 +46,7 @@ jobs:
       matrix:
         check: ${{ fromJSON(needs.plan.outputs.checks) }}
     container:
-      image: debian:12
+      image: debian:13
       # The tests of faults mount file systems and make network namespaces.
       options: --privileged --init --volume /dev:/dev
     env:
@@ -57,14 +57,21 @@ jobs:
           apt-get update
           apt-get install --yes --no-install-recommends bzip2 ca-certificates curl git zstd
           git config --system --add safe.directory '*'
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # The checks of changed files and the upgrades need the history.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - uses: actions/cache@v4
+      - name: Install GCC 16 and CMake 4.4
+        run: |
+          src/cmake/install_toolchain.sh /opt/toolchain
+          echo /opt/toolchain/bin >>"$GITHUB_PATH"
+      - uses: actions/setup-node@v6
+        with:
+          node-version-file: tests/clients/npm/package.json
+      - uses: actions/cache@v6
         with:
           path: |
             /cache/ccache
@@ -78,7 +85,7 @@ jobs:
           CCACHE_MAXSIZE: 500M
         run: .ci/${{ matrix.check }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: logs of ${{ matrix.check }}
           path: |
@@ -86,21 +93,3 @@ jobs:
             build/*/tests/**/*.log
             build/long/*.log
           retention-days: 14
-
-  # These two build the library alone, and run the README's example as three members.
-  macos:
-    runs-on: macos-26 # std::stop_token needs Xcode 26.
-    timeout-minutes: 60
-    steps:
-      - uses: actions/checkout@v4
-      - run: brew install boost ninja nlohmann-json openssl@3 spdlog yaml-cpp
-      - run: tests/consumer/elsewhere.sh
-
-  alpine:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
-    container: alpine:3.22
-    steps:
-      - run: apk add bash boost-dev cmake coreutils g++ git linux-headers nlohmann-json openssl-dev samurai spdlog-dev yaml-cpp-dev
-      - uses: actions/checkout@v4
-      - run: tests/consumer/elsewhere.sh

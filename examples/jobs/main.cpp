@@ -7,7 +7,7 @@
 #include <charconv>
 #include <iostream>
 #include <thread>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 
 #include <boost/beast/core.hpp>
 #include <boost/beast/http.hpp>

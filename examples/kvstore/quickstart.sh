@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Builds kvstore, runs a cluster of three nodes on this machine, and shows that etcdctl can use it.
+# It needs GCC 16 and CMake 4.4.
 # As root on Debian 12 or 13, it lists and installs the missing packages. Otherwise it names what is missing.
 # Without etcdctl, it demonstrates with curl. Ctrl-C stops the nodes.
 #
@@ -313,6 +314,7 @@ trap 'on_signal 130' INT
 trap 'on_signal 143' TERM
 trap 'on_signal 129' HUP
 trap on_exit EXIT
+[ -n "$server" ] || require_toolchain
 check_data_and_ports
 build_server
 export ETCDCTL_API=3

@@ -1,6 +1,6 @@
 # Also a project of its own, which needs nothing but an installed raftkit and Boost's headers:
 #   cmake -S examples/raw_node -B build/raw_node -DCMAKE_PREFIX_PATH=/opt/raftkit
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 project(raw_node LANGUAGES CXX)
 if(NOT TARGET raftkit::core)
   find_package(raftkit REQUIRED COMPONENTS core)

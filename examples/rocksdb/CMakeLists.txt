@@ -1,6 +1,6 @@
 # Also a project of its own, which needs an installed raftkit and RocksDB:
 #   cmake -S examples/rocksdb -B build/rocksdb -DCMAKE_PREFIX_PATH=/opt/raftkit
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 project(word_count LANGUAGES CXX)
 if(NOT TARGET raftkit::rocksdb)
   find_package(raftkit REQUIRED)

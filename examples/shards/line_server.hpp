@@ -4,7 +4,7 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/read_until.hpp>

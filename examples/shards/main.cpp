@@ -2,7 +2,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstdint>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 
 #include <boost/asio/detached.hpp>
 #include <boost/asio/io_context.hpp>

@@ -14,7 +14,6 @@ target_link_libraries(replicated_sql_state PUBLIC raftkit::wal raftkit::sessions
 
 add_executable(replicated_sql main.cpp)
 target_link_libraries(replicated_sql PRIVATE replicated_sql_state raftkit::raftkit raftkit_warnings)
-target_compile_options(replicated_sql PRIVATE -Wno-mismatched-new-delete)  # g++ 12 misreads Asio's coroutines
 raftkit_uses_asio(replicated_sql)
 
 add_executable(replicated_sql_simulated simulated.cpp)

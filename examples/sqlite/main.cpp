@@ -14,7 +14,7 @@
 // --initial-database.
 #include <algorithm>
 #include <sstream>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 
 #include <boost/asio.hpp>
 

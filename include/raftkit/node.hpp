@@ -12,7 +12,7 @@
 #include <optional>
 #include <string>
 #include <type_traits>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/async_result.hpp>

@@ -23,7 +23,7 @@
 #include <memory>
 #include <optional>
 #include <string_view>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/io_context.hpp>

@@ -6,7 +6,7 @@
 
 #include <chrono>
 #include <memory>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/async_result.hpp>

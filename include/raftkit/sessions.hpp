@@ -101,11 +101,9 @@ using SessionRequest =
 [[nodiscard]] Result<Bytes> encode_session_request(const SessionRequest& request,
                                                    std::uint64_t cluster_time);
 
-/// Encodes a PlainCommand from its fields, as encode_session_request() does. Use it inside a
-/// `co_await` expression, where g++ 12 frees the contents of a braced initializer twice.
+/// Encodes a PlainCommand from its fields, as encode_session_request() does.
 [[nodiscard]] Result<Bytes> encode_plain_command(Bytes command, std::uint64_t cluster_time);
-/// Encodes a SessionCommand from its fields, as encode_session_request() does. Use it inside a
-/// `co_await` expression, where g++ 12 frees the contents of a braced initializer twice.
+/// Encodes a SessionCommand from its fields, as encode_session_request() does.
 [[nodiscard]] Result<Bytes> encode_session_command(SessionId session,
                                                    std::uint64_t sequence,
                                                    std::uint64_t first_unanswered,

@@ -1,5 +1,5 @@
 #include <algorithm>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 
 #include "raftkit/program.hpp"
 

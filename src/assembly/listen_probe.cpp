@@ -1,6 +1,6 @@
 #include "assembly/listen_probe.hpp"
 
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>

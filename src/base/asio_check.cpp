@@ -10,10 +10,4 @@ bool build_raftkit_with_this_boost_release_and_these_asio_macros() noexcept {
 template bool build_raftkit_with_this_boost_release_and_these_asio_macros<BOOST_VERSION / 100,
                                                                           kAsioMacros>() noexcept;
 
-template <bool IsGcc16OrLater>
-bool build_raftkit_with_this_compiler() noexcept {
-  return true;
-}
-template bool build_raftkit_with_this_compiler<kIsGcc16OrLater>() noexcept;
-
 }  // namespace raftkit::detail

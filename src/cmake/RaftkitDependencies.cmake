@@ -1,5 +1,5 @@
 # How raftkit finds the libraries that it uses. The build includes this file, and so does the installed package.
-cmake_policy(VERSION 3.19...4.4)
+cmake_policy(VERSION 4.4)
 
 # raftkit_find(<library>)
 # Looks for Threads, Boost, OpenSSL, nlohmann_json, leveldb, spdlog, yaml-cpp, prometheus-cpp or RocksDB, and never fails. A target
@@ -60,9 +60,6 @@ macro(raftkit_find_Boost)
   raftkit_is_built_here(raftkit_has_own_Boost Boost::headers)
   if(NOT raftkit_has_own_Boost AND (NOT TARGET Boost::headers OR NOT Boost_VERSION_STRING))
     find_package(Boost CONFIG QUIET)
-  endif()
-  if(NOT TARGET Boost::headers AND CMAKE_VERSION VERSION_LESS 3.30)
-    find_package(Boost MODULE QUIET)  # unpacked headers have no package
   endif()
   string(REGEX MATCH "^[0-9]+\\.[0-9]+" raftkit_version_of_Boost "${Boost_VERSION_STRING}")
 endmacro()

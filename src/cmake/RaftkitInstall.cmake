@@ -104,6 +104,7 @@ function(raftkit_pkg_config name description)
     endif()
   endforeach()
   list(JOIN modules " " modules)
+  list(APPEND libraries ${raftkit_runtime_options})
   list(JOIN libraries " " libraries)
   file(RELATIVE_PATH prefix /usr/${CMAKE_INSTALL_LIBDIR}/pkgconfig /usr)
   string(REGEX REPLACE "/$" "" prefix ${prefix})
@@ -118,7 +119,7 @@ Description: @description@
 Version: @PROJECT_VERSION@
 Requires: @modules@
 Libs: -L\${libdir} @libraries@
-Cflags: -I\${includedir}
+Cflags: -std=c++23 -I\${includedir}
 ")
   install(FILES ${PROJECT_BINARY_DIR}/${name}.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig
           COMPONENT raftkit_library)
@@ -141,7 +142,7 @@ endif()
 install(EXPORT raftkit-core NAMESPACE raftkit:: DESTINATION ${package_directory} COMPONENT raftkit_library)
 install(EXPORT raftkit-full NAMESPACE raftkit:: DESTINATION ${package_directory} COMPONENT raftkit_library)
 install(FILES ${PROJECT_BINARY_DIR}/raftkit-config.cmake ${PROJECT_BINARY_DIR}/raftkit-config-version.cmake
-              cmake/RaftkitDependencies.cmake cmake/RaftkitLateBinding.cmake
+              cmake/RaftkitDependencies.cmake cmake/RaftkitLateBinding.cmake cmake/RaftkitToolchain.cmake
         DESTINATION ${package_directory} COMPONENT raftkit_library)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/raftkit DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT raftkit_library)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR})

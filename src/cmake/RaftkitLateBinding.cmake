@@ -1,6 +1,6 @@
 # Lets a project choose a library after it has found or added raftkit. CMake keeps the first answer to find_package, so a search by
 # raftkit would decide for the project. The build includes this file, and so does the installed package.
-cmake_policy(VERSION 3.19...4.4)
+cmake_policy(VERSION 4.4)
 
 # raftkit_bind_late(<directory> <library>...): at the end of the directory, and of the whole project, raftkit changes to the
 # project's own targets for these libraries. It leaves out a library that the project has chosen already.

@@ -6,19 +6,19 @@ set(CPACK_PACKAGE_DIRECTORY ${PROJECT_BINARY_DIR}/packages)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_COMPONENTS_ALL raftkit_library)
 set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_LIST_DIR}/finish_package.cmake)
-set(CPACK_RAFTKIT_COMPILER ${CMAKE_CXX_COMPILER})
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 
 set(CPACK_DEBIAN_RAFTKIT_LIBRARY_PACKAGE_NAME libraftkit-dev)
 set(CPACK_DEBIAN_RAFTKIT_LIBRARY_PACKAGE_SECTION libdevel)
-set(CPACK_DEBIAN_RAFTKIT_LIBRARY_DESCRIPTION "embeddable Raft consensus library for C++20
+set(CPACK_DEBIAN_RAFTKIT_LIBRARY_DESCRIPTION "embeddable Raft consensus library for C++23
 raftkit replicates a state machine across a cluster and is configured like
 etcd. It also provides the Raft protocol without I/O, and a cluster simulator
 for testing state machines. This package contains the headers, the static
 libraries, the CMake and pkg-config files, the manual, raftkit-ctl, which
 operates a running member, and raftkit-inspect, which verifies the data of a
-stopped one.")
+stopped one. To build with it, you need GCC 16 and CMake 4.4, which no stable
+Debian has.")
 # The static libraries work only with the Boost that they were built with.
 set(depends libboost-dev libboost${raftkit_version_of_Boost}-dev libssl-dev)
 foreach(library IN ITEMS leveldb spdlog yaml-cpp prometheus-cpp)
@@ -48,8 +48,6 @@ raftkit-inspect verifies backups and the data of a stopped one.")
     set(CPACK_DEBIAN_RAFTKIT_LIBRARY_PACKAGE_${field} raftkit-tools)
     set(CPACK_DEBIAN_RAFTKIT_SERVER_PACKAGE_${field} raftkit-tools)
   endforeach()
-  # Only from 0.7.0 on does the library's package set all of the server's copies aside.
-  string(APPEND CPACK_DEBIAN_RAFTKIT_SERVER_PACKAGE_REPLACES ", libraftkit-dev (<< 0.7.0)")
   set(CPACK_DEBIAN_RAFTKIT_TOOLS_PACKAGE_CONFLICTS "libraftkit-dev, kvstore")
 endif()
 

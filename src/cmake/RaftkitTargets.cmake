@@ -27,29 +27,27 @@ endif()
 # Without this g++ inlines none of them.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
 
-if(RAFTKIT_POSIX)
-  add_compile_definitions(RAFTKIT_POSIX)
-endif()
-
 # The shared libraries and the programs find each other wherever the installation is moved.
 if(RAFTKIT_INSTALL AND raftkit_library_type STREQUAL "SHARED" AND NOT DEFINED CMAKE_INSTALL_RPATH)
   file(RELATIVE_PATH bin_to_lib ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})
   set(CMAKE_INSTALL_RPATH $ORIGIN $ORIGIN/${bin_to_lib})
-  if(APPLE)
-    set(CMAKE_INSTALL_RPATH @loader_path @loader_path/${bin_to_lib})
-  endif()
 endif()
 
-string(LENGTH "${RAFTKIT_SANITIZE}" is_sanitized)  # its commas would split a generator expression
+# No stable Debian has the libstdc++ and libgcc of GCC 16, so each program contains them. Their symbols must stay visible: the
+# system's C++ libraries then use the same copy, and exceptions can pass through them. Shared libraries of raftkit need the
+# shared ones anyway, and so do the sanitizers.
+set(raftkit_runtime_options)
+if(raftkit_library_type STREQUAL "STATIC" AND NOT RAFTKIT_SANITIZE AND NOT RAFTKIT_FUZZ)
+  set(raftkit_runtime_options -static-libstdc++ -static-libgcc)
+endif()
+
 add_library(raftkit_warnings INTERFACE)
 target_compile_options(raftkit_warnings INTERFACE
   -Wall -Wextra -Wpedantic
   $<$<CXX_COMPILER_ID:GNU>:-Wshadow>  # clang means the files of a batch, too, which do not see each other otherwise
   -Wconversion -Wsign-conversion -Wold-style-cast -Wnon-virtual-dtor -Woverloaded-virtual -Wextra-semi
-  # With a sanitizer, g++ 12 takes the node that std::map::extract returns for null.
-  $<$<NOT:$<OR:$<BOOL:$<TARGET_PROPERTY:RAFTKIT_USES_ASIO>>,$<BOOL:${is_sanitized}>>>:-Wnull-dereference>
+  $<$<NOT:$<BOOL:$<TARGET_PROPERTY:RAFTKIT_USES_ASIO>>>:-Wnull-dereference>
   $<$<CXX_COMPILER_ID:GNU>:-Wduplicated-cond -Wlogical-op -Wuseless-cast>
-  $<$<AND:$<CXX_COMPILER_ID:GNU>,$<CONFIG:Release>>:-Wno-restrict>  # with -O3, g++ 12 warns of std::string's own
   $<$<BOOL:${RAFTKIT_WARNINGS_AS_ERRORS}>:-Werror>)
 
 if(RAFTKIT_SANITIZE)
@@ -72,7 +70,7 @@ endif()
 
 if(RAFTKIT_FUZZ)
   if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-    message(FATAL_ERROR "RAFTKIT_FUZZ needs clang, which has libFuzzer: -DCMAKE_CXX_COMPILER=clang++")
+    message(FATAL_ERROR "RAFTKIT_FUZZ needs clang, which has libFuzzer: run tests/fuzz/run.sh")
   endif()
   set(fuzz_sanitizers -fsanitize=fuzzer-no-link,address,undefined)
   add_compile_options(${fuzz_sanitizers} -fno-omit-frame-pointer -fno-sanitize-recover=all)

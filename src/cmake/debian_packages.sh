@@ -1,10 +1,10 @@
 # Sourced by the scripts that set a machine up and build: what the parts of raftkit need, and
-# ensure_packages, lock_build, configure_build. All of them say in one line why they fail.
+# require_toolchain, ensure_packages, lock_build, configure_build. All of them say in one line why they fail.
 # shellcheck shell=bash disable=SC2034 # the lists are for those who source this
 
-# To build the library.
+# To build the library. The compiler and CMake do not come from Debian.
 build_packages=(
-  g++ cmake ninja-build ccache pkg-config
+  libc6-dev binutils ninja-build ccache pkg-config
   libboost-dev libleveldb-dev libspdlog-dev libyaml-cpp-dev libssl-dev
   nlohmann-json3-dev prometheus-cpp-dev
 )
@@ -18,7 +18,7 @@ test_packages=(
   "${quick_test_packages[@]}" golang-go golang-etcd-server-dev python3-etcd3gw
   clang-format-22 systemd systemd-container jq shellcheck e2fsprogs iproute2
   faketime nftables strace make file dpkg-dev mount openssl doxygen
-  spin # for tests/model
+  spin gcc # for tests/model
   chromium-driver fonts-dejavu-core # for the status page
   libisal-dev # for the releases that tests/scenario/released.sh builds
 )
@@ -30,6 +30,17 @@ fail() {
 
 has() { command -v "$1" >/dev/null; }
 has_apt() { has dpkg-query && has apt-get; }
+
+# require_toolchain: fails unless the compiler and CMake are new enough, and makes CMake use the compiler that it has checked.
+require_toolchain() {
+  export CXX=${CXX:-g++}
+  local compiler cmake wrong=
+  compiler=$($CXX -dumpversion 2>/dev/null) || true
+  cmake=$(cmake --version 2>/dev/null | sed -n 's/^cmake version //p') || true
+  printf '%s\n' 16 "$compiler" | sort --version-sort --check=quiet || wrong="$CXX is ${compiler:+version }${compiler:-missing}"
+  printf '%s\n' 4.4 "$cmake" | sort --version-sort --check=quiet || wrong+="${wrong:+ and }cmake is ${cmake:+version }${cmake:-missing}"
+  [ -z "$wrong" ] || fail "raftkit needs GCC 16 and CMake 4.4, but $wrong; get both from conda-forge with 'src/cmake/install_toolchain.sh DIR', and put DIR/bin first on the PATH"
+}
 
 # missing_packages PACKAGE...: prints those that are not installed, one on each line.
 missing_packages() {
@@ -54,7 +65,7 @@ try_packages() {
 }
 
 # require_programs PROGRAM...: fails with the names of all that are not on the PATH. "a|b" asks for one of the two.
-build_programs=(cmake ninja "${CXX:-c++|g++|clang++}" "pkg-config|pkgconf" flock)
+build_programs=(ninja "pkg-config|pkgconf" flock)
 require_programs() {
   local wanted program missing=
   for wanted in "$@"; do
@@ -150,6 +161,14 @@ unpack_from_debian() {
   apt-get "${options[@]}" update && (cd "$apt" && apt-get "${options[@]}" download "$@") || return
   for package in "$@"; do dpkg --extract "$apt/$package"_*.deb . || return; done
   rm -r "$apt"
+}
+
+# ensure_clang PACKAGE...: installs these parts of clang 22, and sets the option without which clang would take the system's
+# libstdc++ and not that of GCC 16. The presets for clang and the lint pass it on.
+ensure_clang() {
+  ensure_packages "$@"
+  RAFTKIT_CLANG_OPTION=--gcc-install-dir=$(dirname "$(realpath "$(${CXX:-g++} -print-libgcc-file-name)")")
+  export RAFTKIT_CLANG_OPTION
 }
 
 # lock_build PRESET: two builds in one directory would spoil each other; the second one waits.

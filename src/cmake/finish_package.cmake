@@ -1,13 +1,5 @@
 # CPack runs this between the installation and the packages: what Debian expects of files.
-cmake_policy(SET CMP0009 NEW)  # GLOB_RECURSE does not follow the link that is made below
-# Programs from another compiler need its libstdc++. The packages would install, and their programs would not start.
-execute_process(COMMAND ${CPACK_RAFTKIT_COMPILER} -print-libgcc-file-name OUTPUT_VARIABLE runtime OUTPUT_STRIP_TRAILING_WHITESPACE)
-file(REAL_PATH ${runtime} runtime)
-execute_process(COMMAND dpkg-query --search ${runtime} RESULT_VARIABLE is_foreign OUTPUT_QUIET ERROR_QUIET)
-if(is_foreign)
-  message(FATAL_ERROR "${CPACK_RAFTKIT_COMPILER} is not Debian's compiler, so its programs may not start on Debian. "
-                      "Build the packages with: cmake --workflow --preset debian")
-endif()
+cmake_policy(VERSION 4.4)
 
 set(root ${CPACK_TEMPORARY_INSTALL_DIRECTORY})
 foreach(component IN LISTS CPACK_COMPONENTS_ALL)
@@ -25,6 +17,9 @@ file(GLOB_RECURSE archives ${root}/*.a)
 file(GLOB_RECURSE programs ${root}/*/usr/bin/*)
 file(GLOB_RECURSE manuals ${root}/*.1)
 execute_process(COMMAND strip --strip-debug --enable-deterministic-archives ${archives} COMMAND_ERROR_IS_FATAL ANY)
+foreach(program IN LISTS programs)
+  file(RPATH_REMOVE FILE ${program})  # conda-forge's compiler names its own directory, which another user could make on a host.
+endforeach()
 if(programs)
   execute_process(COMMAND strip ${programs} COMMAND_ERROR_IS_FATAL ANY)
   execute_process(COMMAND gzip --best --no-name ${manuals} COMMAND_ERROR_IS_FATAL ANY)

@@ -132,12 +132,7 @@ class Raft {
   Kind& compose(NodeId to) {
     return outbox_.add<Kind>(options_.id, to, ballot_.term);
   }
-  /// Builds the event in place: where it moves a whole `Event`, g++ 14 warns that the strings of
-  /// the other alternatives are uninitialized.
-  template <class Kind>
-  void emit(Kind event) {
-    events_.emplace_back(std::move(event));
-  }
+  void emit(Event event) { events_.push_back(std::move(event)); }
 
   // election.cpp
   void start_campaign(Campaign campaign);

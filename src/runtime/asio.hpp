@@ -1,4 +1,4 @@
-// Asio as this layer uses it; Boost 1.74 does not compile on g++ 12 without <utility> first.
+// Asio as this layer uses it; Boost 1.74 does not compile without <utility> first.
 #pragma once
 
 #include <utility>

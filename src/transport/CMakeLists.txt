@@ -14,7 +14,5 @@ raftkit_layer(transport
   PRIVATE $<BUILD_INTERFACE:RaftkitDependency::nlohmann_json>)
 
 raftkit_uses_asio(raftkit_transport)
-# With sanitizers, g++ 12 sees uninitialised members in Beast's parser.
-set_property(SOURCE http/http.cpp APPEND PROPERTY COMPILE_OPTIONS $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 raftkit_private_names(http/peer_pages.cpp kCluster)
 raftkit_private_names(snapshots/snapshot_stream.cpp kGoodbye)

@@ -10,11 +10,11 @@ cd "$1"
 block() { awk -v start="\`\`\`$1" '/^```/ && inside { exit } inside; $0 == start { inside = 1 }' "$page"; }
 block cpp >example.cpp
 {
-  printf '%s\n' 'cmake_minimum_required(VERSION 3.25)' 'project(example CXX)' 'add_executable(example example.cpp)'
+  printf '%s\n' 'cmake_minimum_required(VERSION 4.4)' 'project(example CXX)' 'add_executable(example example.cpp)'
   block cmake
 } >CMakeLists.txt
 cmake -G Ninja -B build "${@:3}"
-cmake --build build --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(getconf _NPROCESSORS_ONLN)}"
+cmake --build build --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}"
 if nm -C build/example | grep prometheus::; then
   echo "the example needs prometheus-cpp at run time, although it does not use raftkit::prometheus"
   exit 1
@@ -32,7 +32,6 @@ done
 # The member prints its answer before it begins to handle SIGTERM, whose bit is 0x4000. The shell that starts it handles
 # SIGTERM too, so the bit counts only after the answer.
 is_waiting() {
-  [ -e /proc/self ] || { sleep 2 && return; } # macOS
   (("0x$(awk '/^SigCgt/ { print $2 }' "/proc/$1/status")" & 0x4000))
 }
 for n in 1 2 3; do

@@ -1,5 +1,5 @@
 # Replaces examples/CMakeLists.txt of a released version, so that its examples use an installed raftkit.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(released_examples LANGUAGES CXX)
 find_package(raftkit REQUIRED)
 

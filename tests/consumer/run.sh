@@ -95,7 +95,7 @@ compile() {
   local flags libraries
   read -ra flags <<<"$(pkg-config --cflags "$2")"
   read -ra libraries <<<"$(pkg-config --libs "$2")"
-  "${compiler[@]}" -std=c++20 -c -o "$scratch/$1.o" "${flags[@]}" "$3"
+  "${compiler[@]}" -c -o "$scratch/$1.o" "${flags[@]}" "$3"
   read -ra flags <<<"$LDFLAGS"
   "${CXX:-g++}" "${flags[@]}" -o "$scratch/$1" "$scratch/$1.o" "${libraries[@]}"
 }

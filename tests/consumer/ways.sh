@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
 # Gets raftkit in one of the ways that need a build of their own, and runs the README's example as three members.
 # usage: ways.sh BUILD-DIRECTORY SCRATCH-DIRECTORY PORT WAY
-#   shared  shared libraries with only the portable system calls, and the tests of their storage and transport
+#   shared  shared libraries and the tests of their storage and transport
 #   parent  inside a project that has its own targets for the dependencies
 #   conan   through the recipe, without LevelDB
 #   vcpkg   through the overlay port, without LevelDB
-#   macos   compiles the library and an example with zig, and links what needs no other library
-# The dependencies are the system's, because the recipes in the registries download their sources. The last three ways take
+# The dependencies are the system's, because the recipes in the registries download their sources. The last two ways take
 # their tool from conda-forge unless it is on the PATH. Nothing is optimised, which would take twice the time.
 set -euo pipefail
 rm -rf "$2" && mkdir -p "$2"
@@ -28,7 +27,7 @@ ensure_tool() {
 }
 
 try_shared() {
-  cmake -G Ninja -S "$root" -B build -DBUILD_SHARED_LIBS=ON -DRAFTKIT_POSIX=ON -DRAFTKIT_DOXYGEN=OFF \
+  cmake -G Ninja -S "$root" -B build -DBUILD_SHARED_LIBS=ON -DRAFTKIT_DOXYGEN=OFF \
     -DRAFTKIT_BUILD_EXAMPLES=OFF -DCMAKE_SHARED_LINKER_FLAGS=-Wl,--no-undefined
   cmake --build build --parallel "$jobs" --target src/all unit_storage unit_transport unit_config
   cmake --install build --prefix installed >install.log
@@ -47,11 +46,11 @@ try_conan() {
   export CONAN_HOME=$scratch/conan
   "$tool" profile detect
   printf '%s\n' '[platform_requires]' boost/1.74.0 nlohmann_json/3.11.2 openssl/3.0.0 spdlog/1.10.0 yaml-cpp/0.7.0 \
-    '[platform_tool_requires]' cmake/3.25.0 '[conf]' "tools.build:jobs=$jobs" \
+    '[platform_tool_requires]' cmake/4.4.0 '[conf]' "tools.build:jobs=$jobs" \
     'tools.cmake.cmaketoolchain:extra_variables={"CMAKE_CXX_FLAGS_RELEASE": {"value": "-O0", "cache": True, "type": "STRING"}}' \
     >>conan/profiles/default
-  "$tool" create "$root/src/cmake/conan" --no-remote -s compiler.cppstd=20 -c "tools.cmake.cmake_layout:test_folder=$scratch/test"
-  "$tool" install --requires='raftkit/[*]' --no-remote -s compiler.cppstd=20 -g CMakeToolchain -g CMakeDeps -of generated
+  "$tool" create "$root/src/cmake/conan" --no-remote -s compiler.cppstd=23 -c "tools.cmake.cmake_layout:test_folder=$scratch/test"
+  "$tool" install --requires='raftkit/[*]' --no-remote -s compiler.cppstd=23 -g CMakeToolchain -g CMakeDeps -of generated
   run_example -DCMAKE_TOOLCHAIN_FILE="$scratch/generated/conan_toolchain.cmake" -DCMAKE_BUILD_TYPE=Release
   (example/build/example --log-storage leveldb --listen-peer-urls "http://127.0.0.1:$port" 2>&1 || true) | grep 'built without LevelDB'
 }
@@ -74,27 +73,6 @@ try_vcpkg() {
   run_example -DCMAKE_TOOLCHAIN_FILE="$VCPKG_ROOT/scripts/buildsystems/vcpkg.cmake" -DVCPKG_INSTALLED_DIR="$scratch/installed"
   version=$(example/build/example --version)
   grep "\"version\": \"${version#raftkit }\"" "$root/src/cmake/vcpkg/raftkit/vcpkg.json"
-}
-
-try_macos() {
-  ensure_tool zig
-  # Only the headers of the dependencies may be visible, and not glibc's beside them.
-  mkdir -p include/openssl
-  ln -s /usr/include/{boost,nlohmann,leveldb,rocksdb,spdlog,fmt,yaml-cpp,prometheus} include
-  ln -s /usr/include/openssl/* /usr/include/*-linux-*/openssl/* include/openssl
-  cmake -G Ninja -S "$root" -B build -DRAFTKIT_BUILD_TESTS=OFF -DRAFTKIT_BUILD_EXAMPLES=OFF
-  local compile=("$tool" c++ -target aarch64-macos -std=c++20 -w -O0 -g0 -fno-sanitize=all -I"$root" -I"$root/include" -I"$root/src" -Iinclude
-    -Ibuild/src/testing/generated -DSPDLOG_COMPILED_LIB -DSPDLOG_FMT_EXTERNAL -DRAFTKIT_VERSION='"0"' -DBOOST_ASIO_HAS_STD_INVOKE_RESULT
-    -DBOOST_NO_CXX98_FUNCTION_BASE)
-  cp "$root"/{src/storage/leveldb/leveldb_type_info,examples/counter/counter,examples/rocksdb/main}.cpp .
-  find build/src ./*.cpp \( -name 'batch_*.cpp' -o -path './*' \) -print0 |
-    xargs -0 -t -I{} -P "$jobs" "${compile[@]}" -c -o {}.o {}
-  mapfile -t objects < <(find build/src -name '*.o' ! -path '*/ctl/*' ! -path '*/inspect/*' ! -path '*/prometheus/*' ! -path '*/rocks/*' ! -path '*/testing/*')
-  "$tool" ar qcs raftkit.a "${objects[@]}"
-  "${compile[@]}" -o raftkit-ctl build/src/ctl/*/*/Unity/*.o raftkit.a
-  # No build of the dependencies for macOS is at hand, so only their symbols may be missing.
-  "${compile[@]}" -o counter counter.cpp.o raftkit.a -Wl,-undefined,dynamic_lookup
-  if "${compile[@]}" -o counter counter.cpp.o raftkit.a 2>&1 | grep 'undefined symbol' | grep raftkit; then exit 1; fi
 }
 
 "try_$4"

@@ -24,7 +24,7 @@ from runtime import COMMAND_SECONDS, Container, Runtime, Workload
 
 FILES = pages.ROOT / "examples/kvstore/deploy/container"
 RUNBOOKS = pages.blocks("docs/kvstore/containers.md")
-PROGRAMS = ("buildah", "crun", "dnsmasq", "docker-compose", "kube-apiserver", "mmdebstrap")
+PROGRAMS = ("buildah", "crun", "dnsmasq", "docker-compose", "kube-apiserver", "micromamba", "mmdebstrap")
 
 
 def documents(text: str) -> list[Object]:

@@ -26,7 +26,7 @@ void check(Input input) {
 
 std::vector<std::string> examples() {
   using hub::NoticeKind;
-  hub::Notices notices{5, 1, {}, true, true, hub::Notices::kVersion, 3, 2, 100};
+  hub::Notices notices{5, 1, {}, true, true, 3, 2, 100};
   std::vector<std::string> found{std::string(encode(notices).view())};
   for (const NoticeKind kind :
        {NoticeKind::sleep, NoticeKind::refused, NoticeKind::invite, NoticeKind::commit}) {

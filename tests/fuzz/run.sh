@@ -7,7 +7,6 @@
 #        tests/fuzz/run.sh --list
 #   SECONDS  for each target (default: 600)
 #   TARGET   a source in tests/fuzz without its suffix, e.g. wal_segments (default: all)
-# environment: CLANGXX names the compiler (clang++)
 # exit status: 0 nothing was found, 1 something was, or the build failed; 2 wrong usage
 # shellcheck disable=SC1091,SC2154 # what debian_packages.sh defines
 set -euo pipefail
@@ -40,20 +39,13 @@ for target in "${targets[@]}"; do
 done
 
 ensure_packages "${build_packages[@]}" "${kvstore_packages[@]}" "${quick_test_packages[@]}"
-[ -n "${CLANGXX:-}" ] || ensure_packages clang libclang-rt-dev
-compiler=${CLANGXX:-clang++}
-command -v "$compiler" >/dev/null || fail "there is no $compiler; install the Debian package clang"
-check=$(mktemp -d)
-trap 'rm -rf "$check"' EXIT
-echo 'extern "C" int LLVMFuzzerTestOneInput(const unsigned char*, unsigned long) { return 0; }' >"$check/empty.cpp"
-"$compiler" -fsanitize=fuzzer,address,undefined "$check/empty.cpp" -o "$check/empty" 2>/dev/null ||
-  fail "$compiler has no libFuzzer or no sanitizers; install the Debian package libclang-rt-dev"
+ensure_clang clang-22 libclang-rt-22-dev
 
 # What a run without libFuzzer needs, too: the examples, and to repeat what was found.
 programs=()
 for target in "${targets[@]}"; do programs+=("fuzz_$target" "libfuzzer_$target"); done
 lock_build fuzz
-configure_build fuzz -DCMAKE_CXX_COMPILER="$compiler"
+configure_build fuzz
 cmake --build build/fuzz --parallel "$(nproc)" --target "${programs[@]}" || fail "building failed; see the messages above"
 unlock_build
 

@@ -5,7 +5,7 @@
 #include <array>
 #include <sys/socket.h>
 #include <unistd.h>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 
 #include <boost/asio/io_context.hpp>
 

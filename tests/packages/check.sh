@@ -9,19 +9,11 @@ packages=$root/build/debian/packages
 
 rm -rf "$packages"
 cd "$root"
-CMAKE_BUILD_PARALLEL_LEVEL=$(nproc) cmake --workflow --preset debian
+# The search path stands for that of a compiler from conda-forge.
+LDFLAGS=-Wl,-rpath,/nowhere CMAKE_BUILD_PARALLEL_LEVEL=$(nproc) cmake --workflow --preset debian
 library=("$packages"/libraftkit-dev_*.deb)
 server=("$packages"/kvstore_*.deb)
 tools=("$packages"/raftkit-tools_*.deb)
-
-printf '%s\n' '#!/bin/sh' "echo $scratch/other-g++" >"$scratch/other-g++"
-chmod +x "$scratch/other-g++"
-if cpack --preset debian -B "$scratch" -D "CPACK_RAFTKIT_COMPILER=$scratch/other-g++" >"$scratch/log" 2>&1 ||
-  ! tr -s '\n ' ' ' <"$scratch/log" | grep --quiet "is not Debian's compiler"; then
-  cat "$scratch/log"
-  echo "cpack does not refuse a compiler that is in no package"
-  exit 1
-fi
 
 # compare WHAT: standard input is what is wanted.
 compare() {
@@ -77,7 +69,7 @@ dpkg-deb --field "${library[0]}" Depends | sed 's/, /\n/g' >"$scratch/depends"
 grep -oE '^[a-z0-9.+-]+-dev' "$scratch/depends" | sort --unique >"$scratch/found"
 {
   # shellcheck disable=SC1091,SC2154 # what is sourced has the list
-  (. "$root/src/cmake/debian_packages.sh" && printf '%s\n' "${build_packages[@]}") | grep -E -- '^(lib|prometheus).*-dev$'
+  (. "$root/src/cmake/debian_packages.sh" && printf '%s\n' "${build_packages[@]}") | grep -P -- '^(lib(?!c6)|prometheus).*-dev$'
   dpkg-query --search /usr/include/boost/version.hpp | cut -d: -f1
 } | sort | compare "packages that the library needs"
 # One for each library that the programs load.
@@ -93,6 +85,10 @@ objdump --private-headers "$scratch"/files/usr/bin/* | awk '$1 == "NEEDED" { pri
       exit 1
     }
   done
+if objdump --private-headers "$scratch"/files/usr/bin/* | grep -E 'RPATH|RUNPATH|NEEDED.*(libstdc|libgcc)'; then
+  echo "the programs need something of the machine that has built them"
+  exit 1
+fi
 # The archives are without debug information, which is most of them.
 if objdump --section-headers "$packages"/_CPack_Packages/*/DEB/*/raftkit_library/usr/lib/libraftkit_core.a | grep debug_info; then
   echo "the archives have debug information"
@@ -113,8 +109,7 @@ unpack_beside() {
   PATH=$PATH:/usr/sbin:/sbin "${dpkg[@]}" --unpack "$old.deb" "$3"
   [ -s "$old/root/usr/bin/raftkit-ctl" ]
 }
-unpack_beside libraftkit-dev 0.6.0 "${server[0]}"
-unpack_beside raftkit-tools 0.7.0 "${server[0]}"
-unpack_beside kvstore 0.7.0 "${library[0]}"
+unpack_beside raftkit-tools 0.8.0 "${server[0]}"
+unpack_beside kvstore 0.8.0 "${library[0]}"
 rm -r "$scratch"
 echo "the packages are complete"

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Installs the Debian packages of a build on a bare Debian 12, as an operator and a developer would, and uses them.
+"""Installs the Debian packages of a build on a bare Debian of the same release, as an operator and a developer would, and uses them.
 
 The host is a container that systemd-nspawn boots, without a network. Its files are those of a minimal Debian, which are fetched
-once, with all packages that the test installs, and kept in ~/.cache/raftkit/debian-12; what the test changes is deleted.
+once, with all packages that the test installs, and kept in ~/.cache/raftkit; what the test changes is deleted.
+The host gets GCC 16 and CMake only to build with the library, and its programs must run after both are gone.
 
 Exit status: 0 the packages work, 1 not, 77 something that this needs is missing here.
 """
@@ -10,6 +11,7 @@ import argparse
 import hashlib
 import os
 import pathlib
+import platform
 import re
 import shutil
 import subprocess
@@ -23,8 +25,9 @@ sys.path.insert(0, str(HERE.parent / "scenario"))
 from harness import containers  # noqa: E402  pylint: disable=wrong-import-position
 from harness.cases import NOT_INSTALLED, Failed  # noqa: E402  pylint: disable=wrong-import-position
 
-CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "raftkit/debian-12"
-TOOLS = ["etcd-client", "g++", "cmake", "make", "ninja-build", "git", "ca-certificates"]
+SUITE = platform.freedesktop_os_release().get("VERSION_CODENAME")
+CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / f"raftkit/debian-{SUITE}"
+TOOLS = ["etcd-client", "libc6-dev", "binutils", "make", "ninja-build", "git", "ca-certificates"]
 APT = "DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends"
 INSTALL_SECONDS = 600
 
@@ -94,7 +97,10 @@ def try_library(host):
     host.expect("apt-get remove --yes libraftkit-dev && raftkit-ctl --version && raftkit-inspect --version")
     host.expect(f"{APT} ./packages/libraftkit-dev_*.deb && apt-get purge --yes kvstore </dev/null && raftkit-inspect --version")
     host.expect("cd /usr/share/doc/libraftkit-dev/docs && ls tutorial.md ../include/raftkit/node.hpp")
-    host.expect("tests/consumer/run.sh --installed /tmp/consumer", "all consumers work", seconds=INSTALL_SECONDS)
+    with_toolchain = "PATH=/opt/toolchain/bin:$PATH"
+    host.expect(f"{with_toolchain} tests/consumer/run.sh --installed /tmp/consumer", "all consumers work", seconds=INSTALL_SECONDS)
+    host.expect(f"{with_toolchain} tests/consumer/readme.sh /tmp/readme 24680", "as three members", seconds=INSTALL_SECONDS)
+    host.expect("rm -r /opt/toolchain && /tmp/readme/build/example --version", "^raftkit ")
 
 
 def inside(options):
@@ -133,7 +139,7 @@ def fetch_debian(packages):
     stamp = CACHE / "key"
     if stamp.exists() and stamp.read_text() == key:
         return
-    print(f"fetching a minimal Debian 12 and what the test installs; it is kept in {CACHE}", flush=True)
+    print(f"fetching a minimal Debian {SUITE} and what the test installs; it is kept in {CACHE}", flush=True)
     shutil.rmtree(CACHE, ignore_errors=True)
     CACHE.mkdir(parents=True)
     sources = next(path for path in map(pathlib.Path, ("/etc/apt/sources.list.d/debian.sources", "/etc/apt/sources.list"))
@@ -143,9 +149,11 @@ def fetch_debian(packages):
             ["mmdebstrap", "--variant=minbase", "--include=systemd,systemd-sysv", "--skip=cleanup/apt",
              f"--customize-hook=mkdir $1/new && cp {packages}/*.deb $1/new",
              f"--customize-hook=chroot $1 sh -c '{APT} --download-only /new/kvstore_*.deb /new/lib*.deb {' '.join(TOOLS)}'",
-             "--customize-hook=rm -r $1/new", "bookworm", CACHE / "tree", sources], stdout=log, stderr=log, check=False)
+             "--customize-hook=rm -r $1/new", SUITE, CACHE / "tree", sources], stdout=log, stderr=log, check=False)
     if made.returncode != 0:
         sys.exit(f"that failed, see {CACHE}/log")
+    # The search path that this compiler writes into programs leads nowhere on the host.
+    subprocess.run([ROOT / "src/cmake/install_toolchain.sh", CACHE / "tree/opt/toolchain"], check=True)
     stamp.write_text(key)
 
 
@@ -160,6 +168,8 @@ def main():
     reason = containers.missing()
     if not reason and shutil.which("mmdebstrap") is None:
         reason = "mmdebstrap is not installed (Debian package mmdebstrap)"
+    if not reason and shutil.which("micromamba") is None:
+        reason = "micromamba is not on the PATH"
     if reason:
         print(f"SKIPPED: {reason}")
         return NOT_INSTALLED
@@ -178,7 +188,7 @@ def main():
                 shutil.copy(ROOT / name, checkout / name)
         status = containers.run_in_namespaces(__file__, f"--directory={directory}")
     if status == 0:
-        print(f"the packages work on a bare Debian 12 ({time.monotonic() - started:.0f} s)")
+        print(f"the packages work on a bare Debian {SUITE} ({time.monotonic() - started:.0f} s)")
     return status
 
 

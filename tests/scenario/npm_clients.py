@@ -38,7 +38,7 @@ def install(directory):
     for name in ("package.json", "package-lock.json"):
         shutil.copy(f"{SOURCES}/{name}", directory)
     cache = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "raftkit/npm")
-    result = subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier",
+    result = subprocess.run(["npm", "ci", "--engine-strict", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier",
                              "--fetch-retries=1", f"--cache={cache}"],
                             text=True, cwd=directory, capture_output=True, timeout=INSTALL_SECONDS, check=False)
     if result.returncode != 0:

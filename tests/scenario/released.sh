@@ -27,7 +27,8 @@ if ! ls "${programs[@]}" >/dev/null 2>&1; then
       find "$folder"/{include,src,examples} -name '*.[ch]pp' -exec sed -i 's/\bquoted(/quoted_text(/g' {} +
     fi
   fi
-  options=(-DRAFTKIT_BUILD_TESTS=OFF -DRAFTKIT_WARNINGS_AS_ERRORS=OFF "-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-Og -DNDEBUG")
+  options=(-DRAFTKIT_BUILD_TESTS=OFF -DRAFTKIT_WARNINGS_AS_ERRORS=OFF "-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-Og -DNDEBUG"
+    "-DCMAKE_EXE_LINKER_FLAGS=-static-libstdc++ -static-libgcc")
   if ! (cd "$folder" && cmake --preset release "${options[@]}" &&
     cmake --build --preset release --target "$@" --parallel "$(nproc)") >"$folder/build.log" 2>&1; then
     tail -n 30 "$folder/build.log" >&2

@@ -3,7 +3,7 @@
 
 #include <cstddef>
 #include <string>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 #include <vector>
 
 #include <boost/asio/io_context.hpp>

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """Runs clang-tidy with the project's .clang-tidy on the files that came after the first release.
 
-usage: check_lint.py ROOT BUILD-DIRECTORY [MINUTES]
+usage: check_lint.py ROOT BUILD-DIRECTORY CLANG-OPTION [MINUTES]
+
+CLANG-OPTION is the --gcc-install-dir of GCC 16.
 
 A file that passed is remembered by its content, that of the project's headers it includes, and the settings, in
 $XDG_CACHE_HOME/raftkit/clang-tidy (~/.cache/raftkit/clang-tidy), and is not checked again. All files take half an hour on two
@@ -109,14 +111,14 @@ def found_in_text(path):
 
 def main():
     root, build = (pathlib.Path(argument).resolve() for argument in sys.argv[1:3])
-    end = time.monotonic() + 60 * float(sys.argv[3]) if len(sys.argv) > 3 else math.inf
+    end = time.monotonic() + 60 * float(sys.argv[4]) if len(sys.argv) > 4 else math.inf
     files = new_files(root, FIRST_RELEASE, "*.[ch]pp")
     if files is None:
         print(f"SKIPPED: there is no commit {FIRST_RELEASE} here to tell new files by; git fetch --unshallow brings it")
         return 0
     generate_headers(build)
     compilation = Compilation(root, build)
-    version = subprocess.run(["clang-tidy", "--version"], capture_output=True, check=True).stdout
+    version = subprocess.run(["clang-tidy-22", "--version"], capture_output=True, check=True).stdout
     settings = version + read(root / ".clang-tidy") + NOT_IN_BATCHES.encode()
     cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "raftkit/clang-tidy"
     cache.mkdir(parents=True, exist_ok=True)
@@ -141,9 +143,9 @@ def main():
             main_file.writelines(compilation.inclusion(file) for file in batch)
             main_file.flush()
             return subprocess.run(
-                ["clang-tidy", "--quiet", f"--config-file={root}/.clang-tidy", f"--checks={NOT_IN_BATCHES}",
+                ["clang-tidy-22", "--quiet", f"--config-file={root}/.clang-tidy", f"--checks={NOT_IN_BATCHES}",
                  f"--header-filter=^({'|'.join(re.escape(str(file)) for file in batch)})$", main_file.name, "--",
-                 *compilation.options(batch[0]), f"-I{root}/include"], capture_output=True, text=True, check=False)
+                 sys.argv[3], *compilation.options(batch[0]), f"-I{root}/include"], capture_output=True, text=True, check=False)
 
     mistakes = [f"{file}: {line} [{name}]" for file in files for name, line in found_in_text(file)]
     print(*mistakes, sep="\n", end="\n" if mistakes else "")

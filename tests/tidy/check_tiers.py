@@ -59,7 +59,7 @@ def problems(headers: pathlib.Path, compiler: list[str]) -> Iterator[str]:
                     source += f"struct {call}_{number} : Counter {{\n{example}}};\n"
                 else:
                     source += f"int {call}_{number}() {{\n{example}return 0;}}\n"
-    command = [*compiler, "-std=c++20", "-fsyntax-only", f"-I{headers.parent}", "-xc++", "-"]
+    command = [*compiler, "-std=c++23", "-fsyntax-only", f"-I{headers.parent}", "-xc++", "-"]
     compiled = subprocess.run(command, input=source, text=True, check=False)
     if compiled.returncode != 0:
         yield "an example does not compile"

@@ -13,7 +13,7 @@ import unittest
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 FILES = {
     ".gitignore": "build/\n__pycache__/\n",
-    "CMakeLists.txt": "cmake_minimum_required(VERSION 3.21)\nproject(small CXX)\ninclude_directories(include)\n"
+    "CMakeLists.txt": "cmake_minimum_required(VERSION 4.4)\nproject(small CXX)\ninclude_directories(include)\n"
                       "add_executable(small main.cpp one.cpp two.cpp)\nadd_library(unused unused.cpp)\n",
     "CMakePresets.json": json.dumps({
         "version": 3,

@@ -1,14 +1,12 @@
 #!/usr/bin/env bash
-# Builds and tests raftkit on each supported toolchain. Every step starts from a clean clone of HEAD, and those on Debian
-# from a bare system. Needs root, a network and micromamba. On two cores all steps take about five hours the first time.
+# Builds and tests raftkit on each supported system. Every step starts from a clean clone of HEAD, and those on Debian
+# from a bare system. Needs root, a network and micromamba. On two cores all steps take about four hours the first time.
 #
 # usage: tests/toolchains/run.sh [STEP...]     (default: all but readme, in this order)
 #   readme                the README's two commands on Debian 13
 #   debian-12, debian-13  the README's two commands, the other default tests, and the guide by FetchContent
 #   two-libraries         a program with Node, TCP and the write-ahead log, on a Debian 13 that has only their libraries
 #   conda-forge           today's g++ and libraries: all is built; the unit tests, the package and the guide are run
-#   libc++                today's clang with libc++: library and kvstore are compiled, and the core is run
-#   musl                  the same against musl, with zig as the compiler
 #   aarch64               kvstore and the tests of core and storage, cross-compiled and run under qemu-user
 #   together              what the steps before have built forms one cluster, and simulates alike
 #
@@ -22,7 +20,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 root=$PWD
 home=${RAFTKIT_TOOLCHAINS:-${XDG_CACHE_HOME:-$HOME/.cache}/raftkit/toolchains}
-all_steps=(debian-12 debian-13 two-libraries conda-forge libc++ musl aarch64 together)
+all_steps=(debian-12 debian-13 two-libraries conda-forge aarch64 together)
 simulated_seeds=20
 
 # clone STEP: sets $checkout.
@@ -47,6 +45,7 @@ install_debian() {
   rm -rf --one-file-system "$tree"
   mmdebstrap --quiet --variant=apt "${@:3}" "$2" "$tree"
   echo '127.0.0.1 localhost' >"$tree/etc/hosts" # An installer or a container engine would write it.
+  src/cmake/install_toolchain.sh "$tree/opt/toolchain" # Seen from inside it has moved, so no program finds its libraries.
   mkdir -p "$tree/root/.cache" "$home/$1/ccache"
   mv "$home/$1/ccache" "$tree/root/.cache/ccache"
 }
@@ -79,13 +78,13 @@ try_debian() { # STEP SUITE
 
 try_two_libraries() {
   bare_debian two-libraries trixie \
-    --include=g++,cmake,ninja-build,ccache,git,libboost-dev,libssl-dev,nlohmann-json3-dev
+    --include=libc6-dev,binutils,ninja-build,ccache,git,libboost-dev,libssl-dev,nlohmann-json3-dev
   inside tests/toolchains/two_libraries.sh
 }
 
 try_conda_forge() {
   clone conda-forge
-  use_conda_forge "$home/conda" catch2 rapidcheck libgrpc clangxx libcxx-devel
+  use_conda_forge "$home/conda" catch2 rapidcheck libgrpc
   cd "$checkout"
   cmake --preset release "-DRAFTKIT_SHARED_DIR=${RAFTKIT_SHARED_DIR:-}"
   cmake --build --preset release -- -k 0
@@ -95,32 +94,15 @@ try_conda_forge() {
   offer conda-forge "$checkout/build/release/bin"
 }
 
-# conda-forge builds protobuf and the other C++ libraries with libstdc++, so only the core can be linked.
-try_libcxx() {
-  clone libc++
-  use_conda_forge "$home/conda" catch2 rapidcheck libgrpc clangxx libcxx-devel
-  cd "$checkout"
-  CXX=clang++ cmake --preset debug -DCMAKE_UNITY_BUILD=ON -DRAFTKIT_BUILD_TESTS=OFF -DCMAKE_CXX_FLAGS=-stdlib=libc++ \
-    -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DCMAKE_EXE_LINKER_FLAGS="-L$home/conda/lib -Wl,-rpath,$home/conda/lib"
-  cmake --build --preset debug --target raftkit_testing raftkit_inspect kvstore_server raw_node -- -k 0
-  build/debug/bin/raw_node | diff examples/raw_node/expected.txt -
-}
-
-try_musl() {
-  clone musl
-  use_conda_forge "$home/musl/conda" zig
-  "$checkout/tests/toolchains/musl.sh"
-}
-
 try_aarch64() {
-  local library packages=g++-aarch64-linux-gnu,qemu-user-static,cmake,ninja-build,ccache,patch,python3,protobuf-compiler,catch2,nlohmann-json3-dev
+  local library packages=g++-aarch64-linux-gnu,qemu-user,ninja-build,ccache,patch,python3,protobuf-compiler,catch2,nlohmann-json3-dev
   for library in pkgconf libboost-dev libprotobuf-dev libssl-dev libleveldb-dev libspdlog-dev libyaml-cpp-dev \
     prometheus-cpp-dev libcrypt-dev libnghttp2-dev libsnappy-dev zlib1g-dev librapidcheck-dev libsqlite3-dev; do
     packages+=,$library:arm64
   done
-  bare_debian aarch64 bookworm --architectures=amd64,arm64 --include="$packages"
+  bare_debian aarch64 sid --architectures=amd64,arm64 --include="$packages" # No other Debian has this compiler.
   inside tests/toolchains/aarch64.sh
-  offer aarch64 "$checkout/build/release/bin" "$tree/usr/bin/qemu-aarch64-static" -L "$tree"
+  offer aarch64 "$checkout/build/release/bin" "$tree/usr/bin/qemu-aarch64" -L "$tree"
 }
 
 try_together() {
@@ -144,8 +126,6 @@ try() {
     debian-13) try_debian "$1" trixie ;;
     two-libraries) try_two_libraries ;;
     conda-forge) try_conda_forge ;;
-    libc++) try_libcxx ;;
-    musl) try_musl ;;
     aarch64) try_aarch64 ;;
     together) try_together ;;
   esac
@@ -160,8 +140,7 @@ for step in "$@"; do
   fi
 done
 [ "$(id -u)" -eq 0 ] || fail "making and entering Debian systems needs root"
-[[ ! $* =~ conda-forge|libc|musl ]] || command -v micromamba >/dev/null ||
-  fail "micromamba is not on the PATH; the steps conda-forge, libc++ and musl need it"
+has micromamba || fail "micromamba is not on the PATH, and each step gets its toolchain with it"
 ensure_packages mmdebstrap git python3 etcd-client curl ccache make
 
 failed=()

@@ -37,7 +37,7 @@ mount_tree() {
 
 # enter_tree TREE CHECKOUT COMMAND...: the part of in_tree that runs in the new mount namespace.
 enter_tree() {
-  local name environment=(HOME=/root LANG=C.UTF-8 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin)
+  local name environment=(HOME=/root LANG=C.UTF-8 PATH=/opt/toolchain/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin)
   for name in TERM http_proxy https_proxy no_proxy CMAKE_BUILD_PARALLEL_LEVEL RAFTKIT_SEED; do
     [ -z "${!name:-}" ] || environment+=("$name=${!name}")
   done

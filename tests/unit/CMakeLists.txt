@@ -59,7 +59,7 @@ unit_program(transport FOLDERS tls transport
             RaftkitDependency::nlohmann_json)
 unit_program(host FOLDERS host hub witness
   LIBRARIES raftkit_test_support raftkit::hub raftkit::runtime raftkit::transport raftkit::storage)
-unit_program(runtime FOLDERS backup file_snapshots guards launch_host launch_witness assembly node_state runtime
+unit_program(runtime FOLDERS backup coroutines file_snapshots guards launch_host launch_witness assembly node_state runtime
   LIBRARIES raftkit_test_support raftkit_testing_store_suites raftkit::raftkit raftkit::inspect raftkit::wire)
 unit_program(retries FOLDERS retries LIBRARIES raftkit_test_support raftkit::runtime raftkit::transport raftkit::storage)
 target_compile_definitions(unit_retries PRIVATE SOURCE_DIRECTORY="${PROJECT_SOURCE_DIR}")
@@ -69,7 +69,7 @@ raftkit_test(unit/simulator COMMAND $<TARGET_FILE:unit_testing> [simulation],[sc
 
 add_library(guest_orders SHARED guest/library/orders.cpp)
 target_link_libraries(guest_orders PRIVATE raftkit::base)
-target_link_options(guest_orders PRIVATE LINKER:--exclude-libs,ALL)
+target_link_options(guest_orders PRIVATE LINKER:--exclude-libs,libraftkit_base.a ${raftkit_runtime_options})
 set_target_properties(guest_orders PROPERTIES CXX_VISIBILITY_PRESET hidden)
 unit_program(service FOLDERS guest placed_service service EXCEPT ~[founding]
   LIBRARIES raftkit::raftkit raftkit_testing_disk guest_orders)
@@ -98,15 +98,7 @@ if(NOT RAFTKIT_SANITIZE)
                                      -I${PROJECT_SOURCE_DIR}/include ${boost_options})
 endif()
 
-# g++ 12 destroys twice what braces within a co_await hold, and says nothing: AddressSanitizer does.
-unit_program(coroutines FOLDERS coroutines LIBRARIES raftkit_test_support raftkit::runtime raftkit::transport raftkit::storage)
-if(NOT RAFTKIT_SANITIZE)
-  target_compile_options(unit_coroutines PRIVATE -fsanitize=address -fno-omit-frame-pointer)
-  set_target_properties(unit_coroutines PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
-  target_link_options(unit_coroutines PRIVATE -fsanitize=address)
-endif()
-
-raftkit_uses_asio(unit_transport unit_host unit_runtime unit_service unit_coroutines)
+raftkit_uses_asio(unit_transport unit_host unit_runtime unit_service)
 raftkit_busy_tests(unit/testing unit/simulator)
 raftkit_waiting_tests(unit/backup unit/guards unit/host unit/launch_host unit/launch_witness unit/node_state unit/runtime
                       unit/placed_founding unit/placed_service unit/service unit/transport unit/witness)

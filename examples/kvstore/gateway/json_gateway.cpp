@@ -238,8 +238,7 @@ void JsonGateway::read_messages(const Target& target,
 void JsonGateway::parse(const Target& target,
                         std::string text,
                         std::function<void(Messages)> then) {
-  // With size() here, g++ 12 warns that the move below overruns the buffer of a short string.
-  if (text.capacity() <= kSmallRequestBytes) return then(messages_in(text, *target.descriptor));
+  if (text.size() <= kSmallRequestBytes) return then(messages_in(text, *target.descriptor));
   boost::asio::post(
       workers_, [this, target, text = std::move(text), then = std::move(then)]() mutable {
         boost::asio::post(

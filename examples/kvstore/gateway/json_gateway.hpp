@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 #include <variant>
 
 #include <boost/asio/steady_timer.hpp>

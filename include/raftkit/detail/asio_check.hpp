@@ -1,6 +1,6 @@
-// Makes the linker refuse a program whose Asio or std::stop_token differs from raftkit's.
+// Makes the linker refuse a program whose Asio differs from raftkit's.
 //
-// These are compiled into both, which share their objects and inline functions. The error is an
+// Asio is compiled into both, which share its objects and inline functions. The error is an
 // undefined reference to a function whose name begins with build_raftkit_with_this.
 #pragma once
 
@@ -53,17 +53,5 @@ bool build_raftkit_with_this_boost_release_and_these_asio_macros() noexcept;
 
 static const bool kIsAsioChecked =
     build_raftkit_with_this_boost_release_and_these_asio_macros<BOOST_VERSION / 100, kAsioMacros>();
-
-// libstdc++ 16 has another semaphore in std::stop_callback, which earlier code never wakes.
-#if defined(_GLIBCXX_RELEASE) && _GLIBCXX_RELEASE >= 16
-inline constexpr bool kIsGcc16OrLater = true;
-#else
-inline constexpr bool kIsGcc16OrLater = false;
-#endif
-
-template <bool IsGcc16OrLater>
-bool build_raftkit_with_this_compiler() noexcept;
-
-static const bool kIsCompilerChecked = build_raftkit_with_this_compiler<kIsGcc16OrLater>();
 
 }  // namespace raftkit::detail

@@ -1,4 +1,4 @@
-"""Builds raftkit from this checkout for Conan 2: conan create src/cmake/conan --build=missing -s compiler.cppstd=20"""
+"""Builds raftkit from this checkout for Conan 2: conan create src/cmake/conan --build=missing -s compiler.cppstd=23"""
 import pathlib
 import re
 
@@ -22,7 +22,7 @@ LAYERS = "testing rocksdb assembly prometheus logging config runtime transport s
 
 class Raftkit(ConanFile):
     name = "raftkit"
-    description = "Raft consensus for C++20 with etcd's configuration semantics"
+    description = "Raft consensus for C++23 with etcd's configuration semantics"
     license = "Apache-2.0"
     package_type = "library"
     settings = "os", "arch", "compiler", "build_type"
@@ -46,19 +46,19 @@ class Raftkit(ConanFile):
             copy(self, pattern, str(self._checkout), self.export_sources_folder, excludes=("build", ".git"))
 
     def requirements(self) -> None:
-        wanted = ["boost/[>=1.74]", "openssl/[>=3 <4]"]
+        wanted = ["boost/[>=1.74]", "openssl/[>=3 <5]"]
         wanted += [each for option, libraries in FEATURES.items() if self.options.get_safe(option) for each in libraries.values()]
         for reference in wanted:  # raftkit's CMake package looks for each of them.
             self.requires(reference, transitive_headers=True, transitive_libs=True)
         self.requires("nlohmann_json/[>=3.11 <4]", visible=False)
 
     def build_requirements(self) -> None:
-        self.tool_requires("cmake/[>=3.25]")
+        self.tool_requires("cmake/[>=4.4]")
 
     def validate(self) -> None:
-        check_min_cppstd(self, 20)
-        if self.settings.compiler == "gcc" and Version(self.settings.compiler.version) < 11:
-            raise ConanInvalidConfiguration(f"raftkit needs g++ 11 or newer, but the profile has {self.settings.compiler.version}")
+        check_min_cppstd(self, 23)
+        if self.settings.compiler == "gcc" and Version(self.settings.compiler.version) < 16:
+            raise ConanInvalidConfiguration(f"raftkit needs GCC 16 or newer, but the profile has {self.settings.compiler.version}")
 
     def layout(self) -> None:
         cmake_layout(self)
@@ -89,3 +89,5 @@ class Raftkit(ConanFile):
         built = collect_libs(self)
         self.cpp_info.libs = [f"raftkit_{layer}" for layer in LAYERS if f"raftkit_{layer}" in built]
         self.cpp_info.system_libs = ["pthread"]
+        if not self.options.shared:
+            self.cpp_info.exelinkflags = ["-static-libstdc++", "-static-libgcc"]

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(consumer_core LANGUAGES CXX)
 find_package(raftkit 0.1 REQUIRED COMPONENTS core)  # later releases do for a program of the first one
 # What must not come along.

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(consumer_full LANGUAGES CXX)
 find_package(raftkit REQUIRED)
 add_executable(consumer main.cpp)

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(consumer_layer LANGUAGES CXX)
 # -DLAYER=storage -DABSENT="OpenSSL;yaml-cpp": links this layer where these libraries are not to be found.
 foreach(package IN LISTS ABSENT)

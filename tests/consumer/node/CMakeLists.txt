@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(consumer_node LANGUAGES CXX)
 foreach(package IN ITEMS Protobuf leveldb spdlog yaml-cpp prometheus-cpp)
   set(CMAKE_DISABLE_FIND_PACKAGE_${package} ON)

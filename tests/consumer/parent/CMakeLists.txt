@@ -1,6 +1,6 @@
 # A project of shared libraries with hidden symbols, which chooses its own dependencies after it has taken raftkit.
 # -DSOURCES=PATH adds raftkit's sources. Without it, the project finds an installed raftkit.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(parent CXX)
 set(BUILD_SHARED_LIBS ON)
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)

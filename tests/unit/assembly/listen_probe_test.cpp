@@ -1,7 +1,7 @@
 #include "assembly/listen_probe.hpp"
 
 #include <string>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 #include <vector>
 
 #include <boost/asio/io_context.hpp>

@@ -1,9 +1,8 @@
-// Every asynchronous call, awaited in the way that people write it. With AddressSanitizer, because
-// g++ 12 frees twice what braces within a co_await hold.
+// Every asynchronous call, awaited in the way that people write it.
 #include <array>
 #include <optional>
 #include <stdexcept>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/co_spawn.hpp>

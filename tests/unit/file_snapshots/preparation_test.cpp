@@ -1,6 +1,6 @@
 // The transports prepare a lazy source before they connect, so that no timeout applies to it.
 #include <future>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>

@@ -1,7 +1,7 @@
 // An application with habits of its own, to which raftkit must adapt. asio_macros.sh has one more.
 #include <cstdio>
 #include <sys/resource.h>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 
 #include <boost/asio/bind_executor.hpp>
 #include <boost/asio/detached.hpp>

@@ -3,7 +3,7 @@
 # usage: mistakes.sh COMPILER INCLUDE-OPTION...
 set -euo pipefail
 
-errors=$("$1" -std=c++20 "${@:2}" -fsyntax-only -x c++ - 2>&1 << 'END' | grep ': error:' || true
+errors=$("$1" -std=c++23 "${@:2}" -fsyntax-only -x c++ - 2>&1 << 'END' | grep ': error:' || true
 #include "raftkit/service.hpp"
 #include <boost/asio/use_future.hpp>
 struct Tally : raftkit::StateMachine {};

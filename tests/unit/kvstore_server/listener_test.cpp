@@ -5,7 +5,7 @@
 #include <optional>
 #include <sys/socket.h>
 #include <unistd.h>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 #include <vector>
 
 #include <boost/asio/local/stream_protocol.hpp>

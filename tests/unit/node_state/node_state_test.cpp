@@ -8,7 +8,7 @@
 #include <stdexcept>
 #include <string>
 #include <tuple>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 #include <vector>
 
 #include <boost/asio/use_future.hpp>

@@ -3,7 +3,7 @@
 
 #include <chrono>
 #include <optional>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 
 #include <boost/asio/io_context.hpp>
 #include <catch2/catch.hpp>

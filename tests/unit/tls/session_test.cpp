@@ -3,7 +3,7 @@
 
 #include <algorithm>
 #include <array>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 
 #include <boost/asio/error.hpp>
 #include <catch2/catch.hpp>

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 #include <memory>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 
 #include <boost/asio/steady_timer.hpp>
 
