@@ -100,9 +100,7 @@ std::string strangers(storage::Disk& disk, const std::string& directory) {
     }
   };
   add("", [](const std::string& name) { return name == "member"; });
-  add("member/", [](const std::string& name) {
-    return std::find(kOurs.begin(), kOurs.end(), name) != kOurs.end();
-  });
+  add("member/", [](const std::string& name) { return std::ranges::contains(kOurs, name); });
   return found;
 }
 

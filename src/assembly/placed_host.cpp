@@ -22,9 +22,8 @@ namespace raftkit {
 
 Result<void> PlacementOptions::validate() const {
   const auto wrong = [](const std::string& field, std::uint64_t value, const char* bound) {
-    return Error(
-        Errc::invalid_option,
-        "PlacementOptions::" + field + " = " + std::to_string(value) + ": must be " + bound);
+    return Error(Errc::invalid_option,
+                 format_text("PlacementOptions::{} = {}: must be {}", field, value, bound));
   };
   if (groups > HostOptions().max_groups) return wrong("groups", groups, "at most 100000");
   if (replicas < 1 || replicas > 9) return wrong("replicas", replicas, "from 1 to 9");
@@ -252,8 +251,7 @@ void add_accepted_range(storage::Disk& disk,
                         placement::Setup& setup) {
   const std::string path = member.data_dir + "/member/group-range";
   setup.store_range = [&disk, path](const placement::GroupRange& range) {
-    const std::string text =
-        std::to_string(range.first.value) + " " + std::to_string(range.count) + "\n";
+    const std::string text = format_text("{} {}\n", range.first.value, range.count);
     return base::no_throw(Errc::io_error, [&] {
       return storage::write_file_atomically(disk, path, std::as_bytes(std::span(text)));
     });

@@ -16,6 +16,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/strand.hpp>
 
+#include "raftkit/detail/text.hpp"
 #include "raftkit/launch_host.hpp"
 #include "raftkit/logging.hpp"
 #include "raftkit/version.hpp"
@@ -173,9 +174,8 @@ std::optional<int> start_plain_program(
     const char* const* argv,
     const std::function<void(config::OptionTable&)>& add_flags = {}) {
   const std::string path = argc > 0 ? *argv : "raftkit";
-  const std::string version = std::to_string(RAFTKIT_VERSION_MAJOR) + "." +
-                              std::to_string(RAFTKIT_VERSION_MINOR) + "." +
-                              std::to_string(RAFTKIT_VERSION_PATCH);
+  const std::string version =
+      format_text("{}.{}.{}", RAFTKIT_VERSION_MAJOR, RAFTKIT_VERSION_MINOR, RAFTKIT_VERSION_PATCH);
   config::OptionTable table({.name = path.substr(path.rfind('/') + 1),
                              .version_text = "raftkit " + version + "\n",
                              .has_backup_options = std::is_same_v<Options, LaunchOptions>});

@@ -26,7 +26,7 @@ namespace raftkit::base {
 }
 
 [[nodiscard]] inline bool is_founder(const Membership& membership, NodeId node) {
-  return std::ranges::find(membership.founders, node) != membership.founders.end();
+  return std::ranges::contains(membership.founders, node);
 }
 
 /// Returns the digest that `peer` must have, or 0 if it need not have any. `membership` may be

@@ -31,8 +31,8 @@ class StateCaller : public Interface {
 /// Returns whether an error's message says that the process or the system has no file descriptor
 /// left. Its code is out_of_space, and RocksDB and LevelDB keep the cause only as text.
 [[nodiscard]] inline bool lacks_descriptor(std::string_view message) {
-  return message.find(": " + std::generic_category().message(EMFILE)) != std::string_view::npos ||
-         message.find(": " + std::generic_category().message(ENFILE)) != std::string_view::npos;
+  return message.contains(": " + std::generic_category().message(EMFILE)) ||
+         message.contains(": " + std::generic_category().message(ENFILE));
 }
 
 /// It begins the message of an out_of_space that stands for another failure, such as a flush's EIO.

@@ -50,8 +50,8 @@ std::vector<std::string> without(const std::vector<std::string>& urls,
                                  const std::vector<std::string>& others) {
   std::vector<std::string> rest;
   for (const std::string& url : urls) {
-    const bool is_new = std::find(rest.begin(), rest.end(), url) == rest.end();
-    const bool is_missing = std::find(others.begin(), others.end(), url) == others.end();
+    const bool is_new = !std::ranges::contains(rest, url);
+    const bool is_missing = !std::ranges::contains(others, url);
     if (is_new && is_missing) rest.push_back(url);
   }
   return rest;

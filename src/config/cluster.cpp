@@ -43,7 +43,7 @@ Result<MemberUrls> parse_initial_cluster(std::string_view text) {
     const std::string where = "--initial-cluster: " + quoted(piece) + ": ";
     if (has_quotes_around(piece))
       return Error(Errc::invalid_option, where + std::string(kQuotesLeft));
-    if (piece.find('=') == std::string_view::npos)
+    if (!piece.contains('='))
       return Error(Errc::invalid_option, where + "write name=http://host:port");
     const auto [name, value] = cut(piece, '=');
     auto url = Url::parse(value);

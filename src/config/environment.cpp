@@ -17,7 +17,7 @@ Result<void> check_conflicts(const OptionTable& table,
                              const Flags& flags) {
   for (const std::string& name : flags.given) {
     const std::string variable = table.environment_variable(name);
-    if (environment.count(variable) != 0)
+    if (environment.contains(variable))
       return Error(Errc::invalid_option,
                    "conflicting environment variable " + quoted(variable) +
                        " is shadowed by the command-line flag --" + name +
@@ -28,9 +28,7 @@ Result<void> check_conflicts(const OptionTable& table,
 
 /// systemd and Docker append a comment to the value, and a text or a URL would take it.
 Result<void> check_no_comment(std::string_view option, const std::string& value) {
-  if (value.find(" #") == std::string::npos && value.find("# ") == std::string::npos &&
-      value.find("\t#") == std::string::npos)
-    return {};
+  if (!value.contains(" #") && !value.contains("# ") && !value.contains("\t#")) return {};
   return Error(Errc::invalid_option,
                "the value includes a comment: remove the comment. If the member has already run "
                "with this value, pass it as --" +

@@ -32,8 +32,7 @@ Digits without_prefix(std::string_view text) {
 // An underscore needs a digit, or the prefix, before it and a digit after it.
 bool has_misplaced_underscore(const Digits& digits) {
   const bool starts_with_one = digits.text.starts_with('_') && digits.base == 10;
-  return starts_with_one || digits.text.ends_with('_') ||
-         digits.text.find("__") != std::string_view::npos;
+  return starts_with_one || digits.text.ends_with('_') || digits.text.contains("__");
 }
 
 // `malformed` is returned for what is no number at all.

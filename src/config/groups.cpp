@@ -15,8 +15,7 @@ std::vector<std::string> groups_of(const OptionTable& table) {
       groups.push_back(group);
   }
   for (const OptionRow& row : rows) {
-    if (std::find(groups.begin(), groups.end(), row.option.group) == groups.end())
-      groups.push_back(row.option.group);
+    if (!std::ranges::contains(groups, row.option.group)) groups.push_back(row.option.group);
   }
   return groups;
 }

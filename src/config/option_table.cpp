@@ -13,7 +13,7 @@ bool is_reserved(std::string_view name) {
 }
 
 bool is_well_formed(std::string_view name) {
-  return !name.empty() && name.front() != '-' && name.find('=') == std::string_view::npos;
+  return !name.empty() && name.front() != '-' && !name.contains('=');
 }
 
 }  // namespace

@@ -135,7 +135,7 @@ class VariableValue : public OptionValue {
 
 Result<void> check_plain(std::string_view text) {
   if (has_quotes_around(text)) return Error(Errc::invalid_option, std::string(kQuotesLeft));
-  if (text.find(" # ") != std::string_view::npos)
+  if (text.contains(" # "))
     return Error(Errc::invalid_option, "the value includes a comment: remove the comment");
   if (trim_space(text).size() == text.size()) return {};
   return Error(Errc::invalid_option,

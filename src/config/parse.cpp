@@ -60,7 +60,7 @@ Result<void> load_file(const OptionTable& table,
                        const Environment& environment,
                        Run& run) {
   const auto asked = take_security_settings(table, environment);
-  const bool is_flag = flags.given.count(std::string(kConfigFileOption)) != 0;
+  const bool is_flag = flags.given.contains(std::string(kConfigFileOption));
   run.sources[std::string(kConfigFileOption)] =
       is_flag ? ValueSource::flag : ValueSource::environment;
   run.notices.push_back(file_is_used(path, flags));

@@ -89,7 +89,7 @@ std::string sample_file(const OptionTable& table) {
       const std::string map = key.substr(0, key.find('.'));
       if (map == key) {
         text += "\n" + description(row) + "#" + key + ": " + file_value(*row.value) + "\n";
-      } else if (std::find(maps.begin(), maps.end(), map) == maps.end()) {
+      } else if (!std::ranges::contains(maps, map)) {
         maps.push_back(map);
         text += "\n" + nested_map(table, map);
       }

@@ -65,7 +65,7 @@ std::string code_cell(std::string_view text) {
 std::string file_key_note(const Option& option) {
   if (option.file_key == kNoFileKey) return " Cannot be set in a configuration file.";
   const bool is_as_flag = option.file_key == option.name;
-  if (is_as_flag || option.file_key.find('.') != std::string::npos) return {};
+  if (is_as_flag || option.file_key.contains('.')) return {};
   return " Its key in a configuration file is " + code_cell(option.file_key) + ".";
 }
 

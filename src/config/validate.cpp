@@ -94,7 +94,7 @@ Result<void> check_bindable(const ListenOption& option, bool serves_https) {
   for (const Url& url : option.urls) {
     if (option.serves_unix && url.is_unix()) continue;
     if (auto checked = check_transport(option.name, url, serves_https); !checked) return checked;
-    if (url.host().find('%') != std::string::npos)
+    if (url.host().contains('%'))
       return refused(
           option.name,
           url.text(),

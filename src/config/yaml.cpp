@@ -121,7 +121,7 @@ bool is_key_of(const OptionRow& row, std::string_view key) {
   const bool has_key = row.option.name != kConfigFileOption && row.option.file_key != kNoFileKey;
   return has_key &&
          (row.option.file_key == key ||
-          std::ranges::count(kNestedKeys, std::pair(key, std::string_view(row.option.name))) > 0);
+          std::ranges::contains(kNestedKeys, std::pair(key, std::string_view(row.option.name))));
 }
 
 bool has_nested_keys(const OptionTable& table, const std::string& key) {
@@ -156,7 +156,7 @@ void collect(const OptionTable& table,
 // "name:a" is a key for yaml-cpp, and a mistake for etcd.
 Result<void> check_colons(const std::string& text, const std::vector<Entry>& entries) {
   for (const Entry& entry : entries) {
-    if (entry.node.IsNull() && entry.key.find(':') != std::string::npos)
+    if (entry.node.IsNull() && entry.key.contains(':'))
       return Error(Errc::invalid_option, explain(text, entry.place, "a key has no value"));
   }
   return {};

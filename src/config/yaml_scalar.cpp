@@ -19,11 +19,6 @@ constexpr std::array<std::string_view, 11> kTrue = {
 constexpr std::array<std::string_view, 11> kFalse = {
     "n", "N", "no", "No", "NO", "false", "False", "FALSE", "off", "Off", "OFF"};
 
-template <std::size_t size>
-bool contains(const std::array<std::string_view, size>& words, std::string_view word) {
-  return std::find(words.begin(), words.end(), word) != words.end();
-}
-
 bool is_special_real(std::string_view text) {
   if (text.starts_with('-') || text.starts_with('+')) text.remove_prefix(1);
   return text == ".inf" || text == ".Inf" || text == ".INF" || text == ".nan" || text == ".NaN" ||
@@ -48,9 +43,9 @@ std::optional<std::int64_t> whole(double number) {
 }
 
 Scalar resolve_plain(const std::string& text) {
-  if (contains(kNulls, text)) return {ScalarKind::null, text};
-  if (contains(kTrue, text)) return {ScalarKind::boolean, "true"};
-  if (contains(kFalse, text)) return {ScalarKind::boolean, "false"};
+  if (std::ranges::contains(kNulls, text)) return {ScalarKind::null, text};
+  if (std::ranges::contains(kTrue, text)) return {ScalarKind::boolean, "true"};
+  if (std::ranges::contains(kFalse, text)) return {ScalarKind::boolean, "false"};
   std::string number = text;
   std::erase(number, '_');
   if (parse_signed(number) || parse_unsigned(number))

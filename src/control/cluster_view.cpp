@@ -87,7 +87,7 @@ const ReplicaReport* GroupView::report_of(const MemberReport& member) const {
 bool GroupView::is_rival(NodeId host) const {
   const ReplicaReport& own = replicas.at(host);
   const auto is_shared = [this](const MemberReport& each) {
-    return std::ranges::count(newest.members, each.host, &MemberReport::host) > 0;
+    return std::ranges::contains(newest.members, each.host, &MemberReport::host);
   };
   return leader != NodeId{0} && own.leader == own.id && !own.members.empty() &&
          std::ranges::none_of(own.members, is_shared);
@@ -141,7 +141,7 @@ void ClusterView::take(Reports&& reports, const ClusterView* earlier) {
 }
 
 bool ClusterView::has(Code code) const {
-  return std::ranges::count(problems, code, &Problem::code) > 0;
+  return std::ranges::contains(problems, code, &Problem::code);
 }
 
 bool ClusterView::runs(const GroupView& group, const MemberReport& member) const {
@@ -222,8 +222,8 @@ Result<Member> ClusterView::find_host(const std::string& word) const {
     all += (all.empty() ? "" : ", ") + name_of(id) + " (" + to_string(id) +
            (host.state == State::down ? ", unreachable)" : ")");
     if (word == name_of(id) || id_in(word) == id ||
-        std::ranges::count(host.member.peer_urls, word.substr(0, word.find_last_not_of('/') + 1)) >
-            0)
+        std::ranges::contains(host.member.peer_urls,
+                              word.substr(0, word.find_last_not_of('/') + 1)))
       found.push_back(host.member);
   }
   if (found.size() == 1) return found.front();

@@ -114,7 +114,7 @@ class Diagnosis {
   void examine_replica(GroupId id, const GroupView& group, NodeId host) {
     const ReplicaReport& own = group.replicas.at(host);
     Problem problem{own.code, host, {id}, own.problem, {}, own.unchanged_seconds};
-    const bool is_member = std::ranges::count(group.newest.members, own.id, &MemberReport::id) > 0;
+    const bool is_member = std::ranges::contains(group.newest.members, own.id, &MemberReport::id);
     if (group.is_rival(host)) {
       problem = {Code::two_histories, host, {id}, {}, {}, own.unchanged_seconds};
     } else if (!view_.has_hosts && !is_member) {
@@ -208,7 +208,7 @@ class Diagnosis {
       lost.text += (named == 0 ? " from " : " and ") + std::to_string(more) +
                    (named == 0 ? " peers" : " more");
     for (const auto& [group, seen] : view_.groups) {
-      if (std::ranges::count(seen.newest.members, id, &MemberReport::host) > 0)
+      if (std::ranges::contains(seen.newest.members, id, &MemberReport::host))
         lost.groups.push_back(group);
     }
     lost.remedy = remedies_.for_unreachable(id, lost.groups);

@@ -41,7 +41,7 @@ Result<Verb> verb_of(const Request& request) {
   const std::size_t listed = arguments.empty() ? 0 : config::split(arguments, ' ').size();
   const std::size_t given = request.words.size() - 1;
   if (given == listed || (given + 1 == listed && arguments.ends_with(']')) ||
-      (given > listed && arguments.find("...") != std::string::npos))
+      (given > listed && arguments.contains("...")))
     return *verb;
   return Error(Errc::invalid_argument,
                name + " takes " + (listed == 0 ? "no arguments" : arguments));

@@ -80,8 +80,7 @@ std::optional<StartWait> Readiness::check_replicas(const HostReport& own, bool i
 
 bool still_serves(const HostReport& own) {
   const std::map<NodeId, LinkReport>& links = own.details.links;
-  if (std::ranges::count(own.details.findings, Code::host_refused, &Finding::code) > 0)
-    return false;
+  if (std::ranges::contains(own.details.findings, Code::host_refused, &Finding::code)) return false;
   const auto works = [](const auto& link) { return link.second.error.empty(); };
   if (own.replicas.empty()) return links.empty() || std::ranges::any_of(links, works);
   return std::ranges::any_of(own.replicas, [&](const auto& each) {

@@ -158,7 +158,7 @@ const Obstacle* Remedies::find(Obstacle::Kind kind) const {
 bool Remedies::has_enough_hosts(std::uint32_t wanted) const {
   const auto is_usable = [](const auto& each) {
     return each.second.state == HostView::State::up && !each.second.is_retired &&
-           std::ranges::count(each.second.details.findings, Code::disk_low, &Finding::code) == 0;
+           !std::ranges::contains(each.second.details.findings, Code::disk_low, &Finding::code);
   };
   return std::cmp_greater_equal(std::ranges::count_if(view_.hosts, is_usable), wanted);
 }

@@ -4,6 +4,7 @@
 #include <array>
 #include <ctime>
 
+#include "raftkit/detail/text.hpp"
 #include "raftkit/host_types.hpp"
 
 #include "transport/http/json.hpp"
@@ -137,9 +138,8 @@ std::string summary_of(const ClusterView& view) {
     return each.first != kHostListGroup &&
            (each.second.leader == NodeId{0} || !view.has_quorum(each.second));
   });
-  const std::string harm = view.has_hosts
-                               ? " Groups that serve no call: " + std::to_string(down) + "."
-                               : " It serves no call.";
+  const std::string harm =
+      view.has_hosts ? format_text(" Groups that serve no call: {}.", down) : " It serves no call.";
   return "The cluster of " + size + " has " + counted(view.problems.size(), "problem") + "." +
          (down == 0 ? "" : harm);
 }

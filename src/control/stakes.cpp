@@ -146,7 +146,7 @@ Result<void> check_survivor(const ClusterView& view, GroupId id, NodeId host) {
   if (lost.leader != NodeId{0} && view.has_quorum(lost))
     return refusal("the group has a leader, and needs no recovery");
   for (const auto& [other, seen] : view.hosts) {
-    if (!founds_list && std::ranges::count(lost.newest.members, other, &MemberReport::host) == 0)
+    if (!founds_list && !std::ranges::contains(lost.newest.members, other, &MemberReport::host))
       continue;
     if (auto known = check_is_known(view, other); !known) return known;
   }
@@ -158,7 +158,7 @@ Result<void> check_survivor(const ClusterView& view, GroupId id, NodeId host) {
     return refusal("there is no healthy copy of the data here: run this on another survivor");
   GroupView members = lost;
   std::erase_if(members.replicas, [](const auto& each) {
-    return std::ranges::count(each.second.members, each.first, &MemberReport::host) == 0;
+    return !std::ranges::contains(each.second.members, each.first, &MemberReport::host);
   });
   if (!members.replicas.contains(host)) return refusal("this member was removed");
   const std::set<NodeId> best = newest_logs(members);

@@ -213,15 +213,13 @@ Result<void> Raft::settle_changes(Leader& self, SmallVector<Proposal, 1>& propos
 /// without which the remaining voters cannot elect first offers each of them the leadership.
 void Raft::leave_joint_if_due(Leader& self) {
   if (!membership_->auto_leave || log_.applied() < self.pending_membership) return;
-  const auto remains = [this](NodeId id) {
-    return std::ranges::count(membership_->voters, id) > 0;
-  };
+  const auto remains = [this](NodeId id) { return std::ranges::contains(membership_->voters, id); };
   if (options_.hand_over_on_removal && !remains(options_.id) && !is_quorum(*membership_, remains) &&
       !self.transfer_target) {
     const Progress* best = nullptr;
     for (const Progress& each : self.tracker.all()) {
       if (remains(each.node()) && !each.is_witness() && each.can_lead &&
-          std::ranges::count(self.offered_joint_phase, each.node()) == 0 &&
+          !std::ranges::contains(self.offered_joint_phase, each.node()) &&
           (best == nullptr || each.match() > best->match()))
         best = &each;
     }

@@ -110,8 +110,7 @@ class Changer {
     }
     if (was_member && !now().contains(node)) removed_.push_back(node);
     if (!was_member && now().contains(node)) {
-      if (std::find(removed_.begin(), removed_.end(), node) != removed_.end())
-        changed_.renewed.push_back(node);
+      if (std::ranges::contains(removed_, node)) changed_.renewed.push_back(node);
       set_peer_urls(step.member);
     }
     if (step.operation == MemberOperation::make_witness) description(step.member).is_witness = true;

@@ -26,7 +26,7 @@ void Tracker::update(MembershipPtr membership, Index next, std::span<const NodeI
   membership_ = std::move(membership);
   std::erase_if(all_, [&](const Progress& progress) {
     return !membership_->contains(progress.node()) ||
-           std::find(renewed.begin(), renewed.end(), progress.node()) != renewed.end();
+           std::ranges::contains(renewed, progress.node());
   });
   for (const NodeId node : membership_->all()) {
     if (Progress* known = find(node)) {

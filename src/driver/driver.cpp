@@ -339,7 +339,7 @@ void Driver::on_forwarded(Envelope& envelope) {
     return proposals_.fits(each.payload) && (may_be_commands || each.type != EntryType::normal);
   };
   const bool is_change =
-      std::ranges::count(request.proposals, EntryType::membership, &Proposal::type) > 0;
+      std::ranges::contains(request.proposals, EntryType::membership, &Proposal::type);
   const bool may_append = leads() && !refusal() && !awaits_time();
   if (may_append && options_.clock != nullptr)
     std::ranges::for_each(request.proposals, [this](Proposal& each) { stamp(each); });

@@ -253,7 +253,7 @@ void Proposals::on_applied(const ApplyBatch& batch) {
     while (next < batch.commands.size() && batch.commands[next].id.index < id.index)
       ++next;
     if (next < batch.commands.size() && batch.commands[next].id == id) return batch.results[next];
-    const bool is_own = std::find(batch.own.begin(), batch.own.end(), id) != batch.own.end();
+    const bool is_own = std::ranges::contains(batch.own, id);
     return is_own ? std::optional<Bytes>(Bytes{}) : std::nullopt;
   };
   while (!placed_.empty() && placed_.begin()->first <= batch.last.index) {

@@ -48,7 +48,7 @@ class SnapshotSends {
                                     Errc::unavailable,
                                     Errc::stopped};
     Send& send = sends_[peer];
-    send.error = std::ranges::count(passing, error) > 0 ? Errc{} : error;
+    send.error = std::ranges::contains(passing, error) ? Errc{} : error;
     send.is_running = false;
     send.paused_until = now + (std::uint64_t{pause_ticks_} << send.failures);
     send.failures = std::min(send.failures + 1, kMaxDoublings);

@@ -45,9 +45,7 @@ Result<void> check_outputs(const std::vector<std::string>& outputs, Format forma
   const auto refuse = [&](std::string_view why) {
     return refused("log-outputs", config::join(outputs), why);
   };
-  const auto has = [&](std::string_view word) {
-    return std::find(outputs.begin(), outputs.end(), word) != outputs.end();
-  };
+  const auto has = [&](std::string_view word) { return std::ranges::contains(outputs, word); };
   if (outputs.empty() || has(""))
     return refuse("must be default, stderr, stdout or a path, and must not be empty");
   if (has(kDefault) && outputs.size() > 1)
@@ -66,7 +64,7 @@ std::vector<std::string> distinct(const std::vector<std::string>& outputs) {
   for (const std::string& output : outputs) {
     // systemd connects the standard error to the journal.
     const std::string name(output == kDefault || output == kJournal ? kStderr : output);
-    if (std::find(result.begin(), result.end(), name) == result.end()) result.push_back(name);
+    if (!std::ranges::contains(result, name)) result.push_back(name);
   }
   return result;
 }

@@ -15,8 +15,7 @@ std::string valid_name(std::string name, std::string_view punctuation) {
   const auto is_digit = [](char each) { return each >= '0' && each <= '9'; };
   for (char& each : name) {
     const bool is_letter = (each >= 'a' && each <= 'z') || (each >= 'A' && each <= 'Z');
-    if (!is_letter && !is_digit(each) && punctuation.find(each) == std::string_view::npos)
-      each = '_';
+    if (!is_letter && !is_digit(each) && !punctuation.contains(each)) each = '_';
   }
   return name.empty() || is_digit(name.front()) || name.starts_with("__") ? "x" + name : name;
 }

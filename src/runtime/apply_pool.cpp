@@ -99,7 +99,7 @@ void ApplyPool::tick(std::uint32_t overdue_ticks) {
   const bool are_slow = std::exchange(writes_in_tick_, 0) < many_writes * writing_.size();
   const bool is_held_up = std::exchange(were_writes_waiting_, is_waiting) && is_waiting &&
                           are_slow &&
-                          (next->lane == nullptr || std::ranges::count(writing_, nullptr) > 0);
+                          (next->lane == nullptr || std::ranges::contains(writing_, nullptr));
   if ((++write_ticks_ < overdue_ticks && !is_held_up) || !is_waiting) return;
   if (writing_.size() == writers_.size() && writers_.size() < kMostWriters + kMostSpareThreads)
     add_writer();
@@ -259,7 +259,7 @@ std::deque<ApplyPool::Write>::iterator ApplyPool::next_write() {
   return std::ranges::find_if(waiting_writes_, [&](const Write& write) {
     if (write.lane == nullptr) return without_lane < kMostSpareThreads;
     return writing_.size() - without_lane < kMostWriters &&
-           std::ranges::count(writing_, write.lane) == 0;
+           !std::ranges::contains(writing_, write.lane);
   });
 }
 

@@ -111,7 +111,7 @@ void GroupClock::follow_log(const PersistBatch& batch) {
 /// A log that ends in one of `terms_`, and not before the anchor, has this replica's last stamp.
 /// Both clocks count whole milliseconds, so each exchange could otherwise gain one.
 void GroupClock::take(const driver::ClockReading& reading) {
-  if (reading.last.index >= anchor_ && std::ranges::count(terms_, reading.last.term) > 0 &&
+  if (reading.last.index >= anchor_ && std::ranges::contains(terms_, reading.last.term) &&
       reading.time > clock_->now() + 1)
     clock_->set(reading.time - 1);
   if (reading.last <= last_) return;

@@ -310,7 +310,7 @@ void GroupManager::end_start(Start& start, Result<std::shared_ptr<Group>> result
     });
   }
   const GroupId group = start.group;
-  if (!result && result.error().message().find(name_of(group)) == std::string::npos)
+  if (!result && !result.error().message().contains(name_of(group)))
     result = Error(result.error().code(), name_of(group) + ": " + result.error().message());
   if (!result && result.error() != Errc::stopped) note_failure(group, result.error());
   StartCompletion done = std::move(start.done);

@@ -3,6 +3,8 @@
 #include <memory>
 #include <string>
 
+#include "raftkit/detail/text.hpp"
+
 #include "runtime/driver_options.hpp"
 #include "runtime/group_manager.hpp"
 
@@ -15,10 +17,9 @@ Result<void> check_range(const char* field,
                          std::uint64_t least,
                          std::optional<std::uint64_t> most = {}) {
   if (value >= least && (!most || value <= *most)) return {};
-  const std::string bound = most ? "from " + std::to_string(least) + " to " + std::to_string(*most)
-                                 : "at least " + std::to_string(least);
-  return Error(Errc::invalid_option,
-               std::string(field) + " = " + std::to_string(value) + ": must be " + bound);
+  const std::string bound =
+      most ? format_text("from {} to {}", least, *most) : "at least " + std::to_string(least);
+  return Error(Errc::invalid_option, format_text("{} = {}: must be {}", field, value, bound));
 }
 
 }  // namespace
@@ -35,9 +36,8 @@ Result<void> HostOptions::validate() const {
     if (!checked) return checked;
   }
   if (restart_pause.count() < 0)
-    return Error(
-        Errc::invalid_option,
-        "restart_pause = " + std::to_string(restart_pause.count()) + " ms: must not be negative");
+    return Error(Errc::invalid_option,
+                 format_text("restart_pause = {} ms: must not be negative", restart_pause.count()));
   return {};
 }
 

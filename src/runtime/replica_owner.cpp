@@ -115,7 +115,7 @@ std::optional<Result<void>> ReplicaOwner::settle(GroupId group, const Order& ord
                      " was erased on this host. Move a replica here, or found the group again with "
                      "a new generation");
   if (!stored && !order.invited &&
-      std::ranges::count(start.founders, manager_.options().self.id, &Member::id) == 0)
+      !std::ranges::contains(start.founders, manager_.options().self.id, &Member::id))
     return Error(Errc::not_found,
                  name + " is not stored on this host, which is not among its founders");
   const auto node = find(group);
@@ -271,7 +271,7 @@ void ReplicaOwner::restart_failed() {
   const std::uint64_t longest = 128 * first;
   for (const auto& [group, failed] : manager_.failed_) {
     const auto slot = slots_.find(group);
-    if (std::ranges::count(may_pass, driver::code_of(failed.error)) == 0 ||
+    if (!std::ranges::contains(may_pass, driver::code_of(failed.error)) ||
         (slot != slots_.end() && (slot->second.replica != nullptr || !slot->second.orders.empty())))
       continue;
     Restarts& next = restarts_[group];

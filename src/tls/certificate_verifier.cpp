@@ -127,7 +127,7 @@ bool CertificateVerifier::is_allowed(const X509& certificate) const {
   const auto& names = rules_->allowed_cns;
   const auto& hosts = rules_->allowed_hostnames;
   if (names.empty() && hosts.empty()) return true;
-  return std::find(names.begin(), names.end(), common_name_of(certificate)) != names.end() ||
+  return std::ranges::contains(names, common_name_of(certificate)) ||
          std::any_of(hosts.begin(), hosts.end(), [&](const std::string& host) {
            return is_for(certificate, host);
          });

@@ -29,8 +29,7 @@ void append(std::string& list, std::string_view name) {
 
 /// A recorded connection cannot be read later, and what was changed on the way is noticed.
 bool is_strong(std::string_view name) {
-  return name.starts_with("TLS_ECDHE_") && (name.find("_GCM_") != std::string_view::npos ||
-                                            name.find("_CHACHA20_") != std::string_view::npos);
+  return name.starts_with("TLS_ECDHE_") && (name.contains("_GCM_") || name.contains("_CHACHA20_"));
 }
 
 /// Go has a second name for two of them.
@@ -49,7 +48,7 @@ Result<Ciphers> choose_ciphers(const std::vector<std::string>& names) {
       return Error(Errc::invalid_option,
                    "--cipher-suites: there is no cipher suite \"" + given +
                        "\": use names such as TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256");
-    if (name.find("_WITH_") == std::string::npos) {
+    if (!name.contains("_WITH_")) {
       append(chosen.tls_1_3, known);
     } else if (is_strong(name)) {
       append(chosen.tls_1_2, known);

@@ -48,7 +48,7 @@ std::string normal_pem(std::string text) {
 
 /// DER begins with a SEQUENCE.
 bool looks_like_der(const std::string& bytes) {
-  return bytes.starts_with('\x30') && bytes.find(kPemBegin) == std::string::npos;
+  return bytes.starts_with('\x30') && !bytes.contains(kPemBegin);
 }
 
 /// A block with a password would make OpenSSL ask for it at the terminal.
@@ -138,7 +138,7 @@ Result<KeyPtr> read_key(const std::string& path) {
   }
   ERR_clear_error();
   if (key != nullptr) return key;
-  if (text.find("ENCRYPTED") != std::string::npos)
+  if (text.contains("ENCRYPTED"))
     return unusable(path,
                     "the key is encrypted with a password: decrypt it with openssl pkey -in FILE");
   return unusable(path, why_not(*bytes, {"a private key in PEM", "pkey"}));

@@ -34,8 +34,7 @@ Result<Url> parse_url(std::string_view text) {
     return refused(text, "must begin with http:// or https://");
   if (url->text().find_first_of("?#@") != std::string::npos)
     return refused(text, "must be http://host:port and nothing else");
-  if (url->host().empty() || url->host().find(' ') != std::string::npos)
-    return refused(text, "has no host");
+  if (url->host().empty() || url->host().contains(' ')) return refused(text, "has no host");
   if (url->port().empty()) return refused(text, "has no port");
   const auto port = url->port_number();
   if (!port) return Error(Errc::invalid_option, port.error().detail());

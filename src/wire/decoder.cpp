@@ -121,8 +121,7 @@ class FieldReader {
     while (const auto field = in.next()) {
       if (*field <= kLastField) {
         fields_[*field] = {in.number(), in.text()};
-      } else if (in.is_text() &&
-                 std::ranges::find(kMessageFields, *field) != kMessageFields.end()) {
+      } else if (in.is_text() && std::ranges::contains(kMessageFields, *field)) {
         message = {*field, in.text()};
       }
     }

@@ -4,6 +4,8 @@
 #include <cstring>
 #include <string>
 
+#include "raftkit/detail/text.hpp"
+
 #include "wire/crc32c.hpp"
 
 namespace raftkit::wire {
@@ -77,8 +79,7 @@ Result<bool> FrameParser::read_header() {
   if (!header) return std::move(header).error();
   if (header->sequence != next_sequence_) {
     return Error(Errc::malformed,
-                 "frame " + std::to_string(header->sequence) + " received, " +
-                     std::to_string(next_sequence_) + " expected");
+                 format_text("frame {} received, {} expected", header->sequence, next_sequence_));
   }
   ++next_sequence_;
   begin_ += kFrameHeaderBytes;

@@ -47,8 +47,7 @@ std::optional<std::chrono::nanoseconds> parse_timeout(std::string_view text) {
 }
 
 bool is_ignored_field(std::string_view name) {
-  return name.empty() || name.starts_with(':') ||
-         std::find(kIgnoredFields.begin(), kIgnoredFields.end(), name) != kIgnoredFields.end();
+  return name.empty() || name.starts_with(':') || std::ranges::contains(kIgnoredFields, name);
 }
 
 }  // namespace

@@ -18,10 +18,6 @@ std::string with_port(std::string_view origin) {
   return whole;
 }
 
-bool contains(const std::vector<std::string>& texts, std::string_view text) {
-  return std::find(texts.begin(), texts.end(), text) != texts.end();
-}
-
 }  // namespace
 
 HttpAccess::HttpAccess(std::vector<std::string> hosts,
@@ -29,18 +25,18 @@ HttpAccess::HttpAccess(std::vector<std::string> hosts,
                        std::vector<std::string> own_names)
     : hosts_(std::move(hosts)), origins_(std::move(origins)), own_names_(std::move(own_names)) {
   std::erase(hosts_, "");
-  if (contains(hosts_, "*")) hosts_.clear();
+  if (std::ranges::contains(hosts_, "*")) hosts_.clear();
 }
 
 bool HttpAccess::admits(std::string_view host) const {
   if (hosts_.empty()) return true;
   const auto address = raftkit::config::split_host_port(host);
-  return contains(hosts_, address ? std::string_view(address->host) : host);
+  return std::ranges::contains(hosts_, address ? std::string_view(address->host) : host);
 }
 
 std::string HttpAccess::allowed_origin(std::string_view origin) const {
-  if (contains(origins_, "*")) return "*";
-  return contains(origins_, with_port(origin)) ? std::string(origin) : std::string();
+  if (std::ranges::contains(origins_, "*")) return "*";
+  return std::ranges::contains(origins_, with_port(origin)) ? std::string(origin) : std::string();
 }
 
 bool HttpAccess::admits_page(std::string_view origin, std::string_view host) const {
@@ -48,8 +44,9 @@ bool HttpAccess::admits_page(std::string_view origin, std::string_view host) con
   if (!origin.ends_with("://" + std::string(host))) return false;
   const std::string whole = with_port(origin);
   const auto own = raftkit::config::split_host_port(whole.substr(whole.find("://") + 3));
-  return own && (raftkit::config::is_ip_literal(own->host) || own->host == "localhost" ||
-                 contains(own_names_, own->host) || contains(hosts_, own->host));
+  return own &&
+         (raftkit::config::is_ip_literal(own->host) || own->host == "localhost" ||
+          std::ranges::contains(own_names_, own->host) || std::ranges::contains(hosts_, own->host));
 }
 
 }  // namespace kvstore

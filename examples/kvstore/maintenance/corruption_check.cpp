@@ -213,8 +213,7 @@ bool may_serve(const Result<mvcc::Agreement>& agreement, std::uint64_t self) {
   if (!agreement) return agreement.error() != Errc::corrupt_data;
   const auto& differing = agreement->differing;
   if (differing.empty()) return true;
-  return agreement->is_majority &&
-         std::find(differing.begin(), differing.end(), self) == differing.end();
+  return agreement->is_majority && !std::ranges::contains(differing, self);
 }
 
 }  // namespace kvstore

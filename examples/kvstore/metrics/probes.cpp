@@ -20,7 +20,7 @@ constexpr std::chrono::seconds kHealthLimit{1};
 constexpr std::chrono::seconds kProbeLimit{7};
 
 bool has_value(const std::vector<std::string>& values, const std::string& value) {
-  return std::find(values.begin(), values.end(), value) != values.end();
+  return std::ranges::contains(values, value);
 }
 
 /// Returns an empty string if there is no alarm other than those in `excluded`.

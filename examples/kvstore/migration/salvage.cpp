@@ -48,7 +48,7 @@ Result<std::string> find_database(Disk& disk, const std::string& directory) {
   if (names->empty())
     return raftkit::Error(raftkit::Errc::not_found, directory + " contains no store");
   const auto current = raftkit::storage::read_file(disk, directory + "/current", 64);
-  const bool is_named = current && std::ranges::count(*names, *current) > 0;
+  const bool is_named = current && std::ranges::contains(*names, *current);
   return directory + "/" +
          (is_named ? *current : *std::ranges::min_element(*names, {}, &std::string::size));
 }

@@ -182,8 +182,7 @@ Result<void> check_not_corrupt(const KvStateMachine& machine, const SaveOptions&
   if (!identity) return identity.error();
   for (const mvcc::Alarm& alarm : machine.alarms()) {
     const std::string member = raftkit::to_hex(alarm.member);
-    if (alarm.kind != etcdserverpb::CORRUPT ||
-        identity->find("\nmember=" + member + "\n") == std::string::npos)
+    if (alarm.kind != etcdserverpb::CORRUPT || !identity->contains("\nmember=" + member + "\n"))
       continue;
     return Error(Errc::corrupt_data,
                  "the CORRUPT alarm is raised for member " + member +

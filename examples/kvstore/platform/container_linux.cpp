@@ -24,7 +24,7 @@ std::map<std::string, std::string> mounts_of(const std::string& root,
   std::ifstream lines(root + "/proc/self/mountinfo");
   for (std::string line, other, top, mount; std::getline(lines, line);) {
     std::istringstream(line) >> other >> other >> other >> top >> mount;
-    if (line.find(controller.empty() ? " - cgroup2 " : " - cgroup ") != std::string::npos &&
+    if (line.contains(controller.empty() ? " - cgroup2 " : " - cgroup ") &&
         (controller.empty() || lists(line.substr(line.rfind(' ') + 1), controller)))
       mounts[mount] = top == "/" ? "" : top;
   }

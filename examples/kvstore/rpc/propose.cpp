@@ -22,7 +22,7 @@ void submit(const ServiceContext& context,
   auth::set_proposer(command, caller);
   Replica& replica = context.replica;
   if (const auto full = context.quota->full_disks(); !full.empty() && takes_space(command)) {
-    const bool is_own = std::ranges::count(full, replica.status().id.value) > 0;
+    const bool is_own = std::ranges::contains(full, replica.status().id.value);
     return done(is_own ? make_error_code(raftkit::Errc::out_of_space)
                        : make_error(RequestError::no_space).code(),
                 {});

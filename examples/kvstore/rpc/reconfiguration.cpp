@@ -63,8 +63,7 @@ bool are_taken(const Membership& membership, NodeId id, const std::vector<std::s
   return std::any_of(
       membership.members.begin(), membership.members.end(), [&](const Member& member) {
         const auto is_its = [&](const std::string& url) {
-          return std::find(member.peer_urls.begin(), member.peer_urls.end(), url) !=
-                 member.peer_urls.end();
+          return std::ranges::contains(member.peer_urls, url);
         };
         return member.id != id && std::any_of(peer_urls.begin(), peer_urls.end(), is_its);
       });

@@ -7,8 +7,8 @@ namespace kvstore {
 std::optional<std::string> cluster_version_of(std::string_view version) {
   const auto dots = std::count(version.begin(), version.end(), '.');
   const bool has_numbers = version.find_first_not_of("0123456789.") == std::string_view::npos &&
-                           version.find("..") == std::string_view::npos &&
-                           !version.starts_with('.') && !version.ends_with('.');
+                           !version.contains("..") && !version.starts_with('.') &&
+                           !version.ends_with('.');
   if (!has_numbers || dots < 1 || dots > 2) return std::nullopt;
   return std::string(dots == 1 ? version : version.substr(0, version.rfind('.'))) + ".0";
 }

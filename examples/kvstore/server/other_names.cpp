@@ -124,7 +124,7 @@ Result<void> set_gate(const std::string& text, ServerOptions& options, config::R
     options.initial_corrupt_check = is_on;
     return {};
   }
-  if (std::find(kOtherGates.begin(), kOtherGates.end(), name) == kOtherGates.end())
+  if (!std::ranges::contains(kOtherGates, name))
     return refused("unknown feature gate: correct its name or remove it");
   run.notices.push_back(
       {LogLevel::warn, "option_unused", "--feature-gates: " + text + " has no effect"});

@@ -207,7 +207,7 @@ class UnusedValue final : public config::OptionValue {
   [[nodiscard]] config::FileType file_type() const override { return value_->file_type(); }
   [[nodiscard]] Result<void> set(std::string_view text) override {
     const std::string all = "," + std::string(option_.choices) + ",";
-    const bool is_choice = all.find("," + std::string(text) + ",") != std::string::npos;
+    const bool is_choice = all.contains("," + std::string(text) + ",");
     if (!option_.choices.empty() && !is_choice)
       return Error(Errc::invalid_option, "must be one of " + std::string(option_.choices));
     return value_->set(text);

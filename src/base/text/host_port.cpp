@@ -34,7 +34,7 @@ Result<HostPort> split_host_port(std::string_view text) {
 }
 
 std::string join_host_port(const HostPort& address) {
-  const bool needs_brackets = address.host.find(':') != std::string::npos;
+  const bool needs_brackets = address.host.contains(':');
   return (needs_brackets ? "[" + address.host + "]" : address.host) + ":" + address.port;
 }
 

@@ -74,8 +74,7 @@ std::string note_on_lookalike(std::string_view text) {
 bool has_quotes_around(std::string_view text) {
   const std::string typed = as_typed(text);
   constexpr std::string_view quotes = "\"'";
-  return !typed.empty() && (quotes.find(typed.front()) != std::string_view::npos ||
-                            quotes.find(typed.back()) != std::string_view::npos);
+  return !typed.empty() && (quotes.contains(typed.front()) || quotes.contains(typed.back()));
 }
 
 }  // namespace raftkit::config

@@ -23,7 +23,7 @@ namespace raftkit::config {
 namespace {
 
 bool is_one_of(char character, std::string_view set) {
-  return set.find(character) != std::string_view::npos;
+  return set.contains(character);
 }
 
 bool is_alphanumeric(char character) {

@@ -54,7 +54,7 @@ std::vector<NodeId> possible_successors(const RaftStatus& status,
   // applied the addition, and can be elected with node 4.
   const auto may_elect = [&](NodeId voter) {
     return electors.contains(voter) ||
-           std::ranges::count(status.progress, voter, &ProgressStatus::node) == 0;
+           !std::ranges::contains(status.progress, voter, &ProgressStatus::node);
   };
   if (!core::is_quorum(*status.membership, may_elect)) return {};
   std::stable_sort(fit.begin(), fit.end(), [](const auto& left, const auto& right) {
@@ -300,7 +300,7 @@ void LeaderHandover::leave_damage() {
   RaftStatus status = node_.status();
   const auto successors = working(possible_successors(status, connected_, false));
   std::erase_if(status.progress, [&](const ProgressStatus& each) {
-    return std::ranges::count(successors, each.node) == 0;
+    return !std::ranges::contains(successors, each.node);
   });
   if (const auto best = best_of(status.progress)) leave_to(*best);
 }

@@ -38,7 +38,7 @@ void SnapshotFiles::compacted() {
 
 bool SnapshotFiles::is_needed(const EntryId& file, Index dispatched) const {
   const auto is_among = [&](const std::list<EntryId>& files) {
-    return std::find(files.begin(), files.end(), file) != files.end();
+    return std::ranges::contains(files, file);
   };
   // Ahead of the state machine: the core may want it, now or when it is offered again. Behind, it
   // never will, so it cannot be wanted while it is being removed.

@@ -79,7 +79,7 @@ void LogRepair::receive(const Envelope& envelope) {
   const bool leads_or_campaigns = std::holds_alternative<HeartbeatRequest>(envelope.message) ||
                                   std::holds_alternative<VoteRequest>(envelope.message);
   if (leads_or_campaigns) note_newcomer(envelope.from);
-  if (is_complete_ || std::ranges::count(sources(), envelope.from) == 0) return;
+  if (is_complete_ || !std::ranges::contains(sources(), envelope.from)) return;
   if (const auto* answer = as_entries_answer(envelope)) take_entries(envelope.from, *answer);
   if (const auto* offer = as_state_offer(envelope)) take_state(envelope.from, offer->snapshot);
 }

@@ -13,8 +13,8 @@ namespace raftkit::driver {
 namespace {
 
 bool has_answered(const DigestComparison& verdict, NodeId member) {
-  return std::ranges::count(verdict.agreeing, member) > 0 ||
-         std::ranges::count(verdict.differing, member) > 0;
+  return std::ranges::contains(verdict.agreeing, member) ||
+         std::ranges::contains(verdict.differing, member);
 }
 
 }  // namespace
@@ -194,7 +194,7 @@ void Repairs::on_verdict(const DigestComparison& verdict, Index index) {
   if (is_replaced && !verdict.differing.empty()) parts_.retention.schedule().await();
   if (!is_replaced) confirm_copy(verdict);
   const NodeId origin = is_replaced ? replaced_.source : state_.options().self.id;
-  if (!verdict.has_majority || std::ranges::count(verdict.differing, origin) == 0) return;  // R5
+  if (!verdict.has_majority || !std::ranges::contains(verdict.differing, origin)) return;  // R5
   stop_serving({Errc::damaged,
                 "its digest " + where +
                     " differs from that of the majority, so apply() is not deterministic, or the "
@@ -217,7 +217,7 @@ void Repairs::confirm_copy(const DigestComparison& verdict) {
     return !members.is_witness(voter) && !has_answered(verdict, voter);
   };
   if (verdict.has_majority && verdict.index > commit_at_start_ &&
-      std::ranges::count(verdict.agreeing, state_.options().self.id) > 0 &&
+      std::ranges::contains(verdict.agreeing, state_.options().self.id) &&
       std::ranges::none_of(members.voters, is_missing))
     parts_.publication.set_origin({});
 }
@@ -251,7 +251,7 @@ void Repairs::repair(std::optional<NodeId> source) {
   if (lacks_entries()) return report({HealthReport::Kind::refused, "the log is repaired first"});
   if (state_.is_witness() || (is_sound() && !parts_.comparisons.is_disputed()))
     return report({HealthReport::Kind::refused, "the replica is sound"});
-  if (source && std::ranges::count(other_copies(), *source) == 0)
+  if (source && !std::ranges::contains(other_copies(), *source))
     return report({HealthReport::Kind::refused, to_string(*source) + " is no other data member"});
   if (!source && parts_.comparisons.is_disputed() && other_copies().size() > 1)
     return report(
@@ -275,7 +275,7 @@ bool Repairs::can_spare_state(std::optional<NodeId> source) const {
       (retention.is_busy() ? state_.dispatched() : retention.offered()).last.index;
   const std::vector<NodeId> sources = source ? std::vector{*source} : other_copies();
   return std::ranges::any_of(state_.status().progress, [&](const ProgressStatus& follower) {
-    return std::ranges::count(sources, follower.node) > 0 && follower.match >= compacted;
+    return std::ranges::contains(sources, follower.node) && follower.match >= compacted;
   });
 }
 
@@ -305,7 +305,7 @@ void Repairs::tick() {
   report_waiting(ticks);
   if (lacks_entries()) return repair_->of_log->tick();
   std::vector<NodeId> sources = other_copies();
-  if (repair_->only_source && std::ranges::count(sources, *repair_->only_source) == 0) {
+  if (repair_->only_source && !std::ranges::contains(sources, *repair_->only_source)) {
     repair_->only_source.reset();
     repair_->is_automatic = true;
     compare_sources();
@@ -357,7 +357,7 @@ bool Repairs::receive(const Envelope& envelope) {
   parts_.retention.files().received(offer->snapshot.last);
   parts_.metrics.add(CounterMetric::snapshots_received, 1);
   if (!wants_state() || envelope.from != repair_->only_source.value_or(envelope.from)) return true;
-  if (std::ranges::count(other_copies(), envelope.from) == 0) return true;
+  if (!std::ranges::contains(other_copies(), envelope.from)) return true;
   repair_->was_overtaken =
       repair_->was_overtaken || offer->snapshot.last.index < parts_.retention.offered().last.index;
   if (offer->snapshot.last.index < repair_->least) return true;  // R3

@@ -1,5 +1,7 @@
 #include "raftkit/disk.hpp"
 
+#include "raftkit/detail/text.hpp"
+
 #include "storage/disk/path.hpp"
 
 namespace raftkit::storage {
@@ -36,8 +38,7 @@ Result<std::string> read_file(Disk& disk, const std::string& path, std::size_t m
   const std::uint64_t size = (*file)->size();
   if (size > max_bytes) {
     return Error(Errc::corrupt_data,
-                 path + " has " + std::to_string(size) + " bytes, more than the " +
-                     std::to_string(max_bytes) + " allowed");
+                 format_text("{} has {} bytes, more than the {} allowed", path, size, max_bytes));
   }
   std::string content(static_cast<std::size_t>(size), '\0');
   const auto count = (*file)->read_at(0, std::as_writable_bytes(std::span(content)));

@@ -132,7 +132,7 @@ Result<void> ArchiveUnpacker::check_entry() const {
   const std::string_view parent = name.substr(0, slash == std::string_view::npos ? 0 : slash);
   const std::string_view last = file_name(name);
   if (slash == 0 || !directories_.contains(parent) || last.empty() || last == "." || last == ".." ||
-      last.find('\0') != std::string_view::npos)
+      last.contains('\0'))
     return damaged("a path is unsafe or lies in no directory of the snapshot");
   return {};
 }

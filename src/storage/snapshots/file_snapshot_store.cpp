@@ -2,6 +2,7 @@
 
 #include <atomic>
 
+#include "raftkit/detail/text.hpp"
 #include "raftkit/storage.hpp"
 
 #include "storage/snapshots/snapshot_format.hpp"
@@ -113,8 +114,8 @@ class FileSnapshotStore final : public SnapshotStore {
     if (!disk_.exists(directory_)) {
       if (auto made = disk_.create_directories(directory_); !made) return std::move(made).error();
     }
-    const std::string beside = path_of(snapshot_file_name(meta.last)) + "." +
-                               std::to_string(++created_) + std::string(kUnfinished);
+    const std::string beside =
+        format_text("{}.{}{}", path_of(snapshot_file_name(meta.last)), ++created_, kUnfinished);
     auto sink = std::make_unique<FileSink>(disk_, directory_, meta.last, beside);
     if (auto started = sink->start(meta, group_); !started) return std::move(started).error();
     return sink;

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "raftkit/detail/text.hpp"
 #include "raftkit/shared_log.hpp"
 
 #include "base/reserve_log.hpp"
@@ -361,8 +362,7 @@ template <class Number>
 Result<void> check_least(std::string_view name, Number value, Number least) {
   if (value >= least) return {};
   return Error(Errc::invalid_argument,
-               std::string(name) + " is " + std::to_string(value) + ", but must be at least " +
-                   std::to_string(least));
+               format_text("{} is {}, but must be at least {}", name, value, least));
 }
 
 }  // namespace

@@ -236,8 +236,7 @@ Result<bool> Segment::has_frames(Disk& disk, const std::string& path, const Segm
 }
 
 Error Segment::damaged(std::uint64_t offset, std::string_view reason) const {
-  return {Errc::corrupt_data,
-          path_ + " is damaged at offset " + std::to_string(offset) + ": " + std::string(reason)};
+  return {Errc::corrupt_data, format_text("{} is damaged at offset {}: {}", path_, offset, reason)};
 }
 
 Result<std::string_view> Segment::read(std::uint64_t offset,

@@ -2,6 +2,8 @@
 // lost, at each change it makes; and what it says of files that are not as it left them.
 #include <random>
 
+#include "raftkit/detail/text.hpp"
+
 #include "testing/conformance/crashes.hpp"
 #include "testing/conformance/log_script.hpp"
 #include "testing/conformance/log_storage_bench.hpp"
@@ -62,7 +64,7 @@ void power_loss_at_any_change(LogStorageBench& bench) {
     require(
         again.has_value() && *again == held, when, ": the store lost data in a second power loss");
   });
-  bench.count(std::to_string(losses) + " power losses at " + std::to_string(places) + " places");
+  bench.count(format_text("{} power losses at {} places", losses, places));
   RAFTKIT_EXPECT(places >= kScriptSteps);
 }
 
@@ -104,7 +106,7 @@ void sync_that_fails(LogStorageBench& bench) {
       // A background sync may have been the one, and nobody has to know.
       if (done == kScriptSteps) continue;
       ++failures;
-      expect_durable(bench, done, is_used, "sync " + std::to_string(nth) + " fails");
+      expect_durable(bench, done, is_used, format_text("sync {} fails", nth));
     }
   }
   bench.count(std::to_string(failures) + " syncs");
@@ -155,8 +157,8 @@ void opening_interrupted(LogStorageBench& bench) {
       bench.faulty().set({.operation = operation, .nth = nth, .lasts = true});
       const auto opened = bench.try_open();
       const bool was_interrupted = bench.faulty().matched() >= nth;
-      const std::string when = "operation " + std::to_string(static_cast<int>(operation)) + ", " +
-                               std::to_string(nth) + " of the opening, fails";
+      const std::string when =
+          format_text("operation {}, {} of the opening, fails", static_cast<int>(operation), nth);
       if (opened) {
         const auto held = loaded(bench.store());
         require(!held || *held == after(kScriptSteps),
@@ -250,11 +252,11 @@ void flipped_bits(LogStorageBench& bench) {
     std::string& content = damaged.at(path);
     const std::size_t at = random() % written_size(content);
     content[at] = static_cast<char>(content[at] ^ (1 << (random() % 8)));
-    const std::string what = "a bit flips at " + std::to_string(at) + " of " + path;
+    const std::string what = format_text("a bit flips at {} of {}", at, path);
     if (expect_noticed(bench, damaged, whole, what)) ++noticed;
   }
-  bench.count(std::to_string(noticed) + " of " + std::to_string(bench.options().damages) +
-              " detected, the others hit unused bytes");
+  bench.count(format_text(
+      "{} of {} detected, the others hit unused bytes", noticed, bench.options().damages));
   RAFTKIT_EXPECT(noticed > 0 || bench.options().damages == 0);
 }
 
@@ -285,8 +287,8 @@ void damaged_sectors(LogStorageBench& bench) {
         (is_misdirected ? "the sector at " + std::to_string(from) + " of " + source : "zeros");
     if (expect_noticed(bench, damaged, whole, what)) ++noticed;
   }
-  bench.count(std::to_string(noticed) + " of " + std::to_string(bench.options().damages) +
-              " detected, the others have no effect");
+  bench.count(format_text(
+      "{} of {} detected, the others have no effect", noticed, bench.options().damages));
   RAFTKIT_EXPECT(noticed > 0 || bench.options().damages == 0);
 }
 

@@ -327,8 +327,7 @@ void use(SnapshotStore& store, std::uint64_t thread, const std::vector<std::stri
     expect_ok("saving", save(store, some_meta(), contents[thread], 50'000));
     RAFTKIT_EXPECT(holds(store, own, contents[thread]));
     const auto found = content_of(store, kLast);
-    require(found ? std::find(contents.begin(), contents.end(), *found) != contents.end()
-                  : found.error() == Errc::not_found,
+    require(found ? std::ranges::contains(contents, *found) : found.error() == Errc::not_found,
             "a snapshot has content that was never committed");
     const auto metas = listed(store);
     RAFTKIT_EXPECT(std::count(metas.begin(), metas.end(), own) == 1);

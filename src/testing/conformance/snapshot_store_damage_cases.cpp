@@ -1,5 +1,7 @@
 // What a snapshot store on a Disk says of files that are not as it left them. Which file holds what
 // is its own affair, so each is damaged in turn.
+#include "raftkit/detail/text.hpp"
+
 #include "storage/disk/path.hpp"
 #include "testing/conformance/snapshot_script.hpp"
 
@@ -42,9 +44,7 @@ struct Damage {
 /// It is called damage, and somebody who reads that finds the place.
 void expect_named(const Error& error, const Kept& kept, const Damage& damage) {
   require(error == Errc::corrupt_data, damage.what, ": unexpected error: ", error.message());
-  const auto is_in = [&](std::string_view name) {
-    return error.message().find(name) != std::string::npos;
-  };
+  const auto is_in = [&](std::string_view name) { return error.message().contains(name); };
   bool is_named = false;
   for (const std::string& path : damage.paths)
     is_named = is_named || is_in(storage::file_name(path));
@@ -120,13 +120,12 @@ void flipped_bits(SnapshotStoreBench& bench) {
   std::size_t noticed = 0;
   for (std::size_t i = 0; i < bench.options().damages; ++i) {
     const auto [path, at] = any_place(whole.files, random);
-    Damage damage{whole.files, {path}, "a bit flips at " + std::to_string(at) + " of " + path};
+    Damage damage{whole.files, {path}, format_text("a bit flips at {} of {}", at, path)};
     char& byte = damage.files.at(path)[at];
     byte = static_cast<char>(byte ^ (1 << (random() % 8)));
     if (expect_noticed(bench, whole, damage)) ++noticed;
   }
-  bench.count(std::to_string(noticed) + " of " + std::to_string(bench.options().damages) +
-              " detected");
+  bench.count(format_text("{} of {} detected", noticed, bench.options().damages));
   RAFTKIT_EXPECT(noticed > 0 || bench.options().damages == 0);
 }
 
@@ -153,8 +152,8 @@ void damaged_sectors(SnapshotStoreBench& bench) {
     content.replace(at, size, bytes);
     if (expect_noticed(bench, whole, damage)) ++noticed;
   }
-  bench.count(std::to_string(noticed) + " of " + std::to_string(bench.options().damages / 4) +
-              " detected, the others have no effect");
+  bench.count(format_text(
+      "{} of {} detected, the others have no effect", noticed, bench.options().damages / 4));
 }
 
 void wrong_lengths(SnapshotStoreBench& bench) {
@@ -239,7 +238,7 @@ void mended(SnapshotStoreBench& bench) {
   std::size_t mended = 0;
   for (std::size_t i = 0; i < bench.options().damages / 8; ++i) {
     const auto [path, at] = any_place(whole.files, random);
-    const std::string what = "a bit flips at " + std::to_string(at) + " of " + path;
+    const std::string what = format_text("a bit flips at {} of {}", at, path);
     Files files = whole.files;
     files.at(path)[at] = static_cast<char>(files.at(path)[at] ^ 1);
     bench.put_files(files);

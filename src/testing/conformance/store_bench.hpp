@@ -10,6 +10,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "raftkit/detail/text.hpp"
 #include "raftkit/log_storage.hpp"
 
 #include "testing/check.hpp"
@@ -25,8 +26,7 @@ namespace raftkit::testing {
 
 /// The beginning of what is said of a fault.
 [[nodiscard]] inline std::string at_time(DiskOperation operation, std::uint64_t nth) {
-  return "operation " + std::to_string(static_cast<int>(operation)) + " fails at call " +
-         std::to_string(nth);
+  return format_text("operation {} fails at call {}", static_cast<int>(operation), nth);
 }
 
 /// By path.

@@ -8,7 +8,7 @@ namespace {
 
 bool has(const TestNode& node, const Envelope& wanted) {
   const auto messages = node.messages();
-  return std::find(messages.begin(), messages.end(), wanted) != messages.end();
+  return std::ranges::contains(messages, wanted);
 }
 
 void connections_are_reported(Bench& bench) {
@@ -206,7 +206,7 @@ void another_cluster(Bench& bench) {
               [&] { return other.was_reported(one, PeerState::rejected, Errc::cluster_mismatch); });
   const auto reports = one.reports();
   const auto& text = reports.back().error.message();
-  expect(text.find("c1") != std::string::npos && text.find("c2") != std::string::npos,
+  expect(text.contains("c1") && text.contains("c2"),
          "the report does not name both clusters: " + text);
   one.send({heartbeat(one, other, 1)});
   bench.wait_quietly();

@@ -226,8 +226,7 @@ void a_stuck_peer_costs_its_queue(Bench& bench) {
   nodes[0]->await("the peer to receive messages again", [&] {
     nodes[0]->send({heartbeat(*nodes[0], *nodes[1], 42)});
     const auto messages = nodes[1]->messages();
-    return std::find(messages.begin(), messages.end(), heartbeat(*nodes[0], *nodes[1], 42)) !=
-           messages.end();
+    return std::ranges::contains(messages, heartbeat(*nodes[0], *nodes[1], 42));
   });
 }
 

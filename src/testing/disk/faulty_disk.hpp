@@ -156,7 +156,7 @@ class FaultyDisk final : public storage::DiskWrapper {
 
   Result<void> check(DiskOperation operation, const std::string& path) {
     const std::lock_guard lock(mutex_);
-    if (!fault_ || path.find(fault_->path) == std::string::npos) return {};
+    if (!fault_ || !path.contains(fault_->path)) return {};
     const bool changes = operation != DiskOperation::read;
     if (fault_->operation != operation && !(fault_->operation == DiskOperation::change && changes))
       return {};

@@ -117,7 +117,7 @@ class Line {
 
 void read_header(const Line& line, History& history) {
   if (const auto version = line.number("v"); version != 1)
-    line.refuse("version " + std::to_string(version) + " is not supported; it must be 1");
+    line.refuse(format_text("version {} is not supported; it must be 1", version));
   history.model = line.one_of<History::Model>("model", kModels);
   history.seed = line.number("seed");
   history.nodes = line.number("nodes");
@@ -136,8 +136,7 @@ void read_input(const Line& line, History::Model model, ListInput& input) {
   if (word != "read") input.number = line.number("v");
   if (!is_list) return;
   const std::uint64_t key = line.number("k");
-  if (key >= kLists)
-    line.refuse("\"k\" must be below " + std::to_string(kLists) + ", not " + std::to_string(key));
+  if (key >= kLists) line.refuse(format_text("\"k\" must be below {}, not {}", kLists, key));
   input.key = static_cast<std::uint8_t>(key);
 }
 
@@ -165,8 +164,7 @@ HistoryOperation read_operation(const Line& line, History::Model model) {
   if (each.returned.has_value() == (each.outcome == Outcome::unknown))
     line.refuse("\"ret\" must be null if the outcome is unknown, and a time if it is not");
   if (each.returned && *each.returned < each.call)
-    line.refuse("it returns at " + std::to_string(*each.returned) + ", before its call at " +
-                std::to_string(each.call));
+    line.refuse(format_text("it returns at {}, before its call at {}", *each.returned, each.call));
   if (each.output.has_value() != (each.outcome == Outcome::ok && model == History::Model::list))
     line.refuse("\"out\" must be set if a list operation is ok, and null otherwise");
   return each;

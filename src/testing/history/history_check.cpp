@@ -83,11 +83,9 @@ std::string explain(const History& history, const HistoryFinding::List& list) {
   if (stuck.input.number) state.append(*stuck.input.number);
   const ListValue got = stuck.output.value_or(ListValue());
   if (got.length != state.length)
-    return "expected length " + std::to_string(state.length) + ", got " +
-           std::to_string(got.length);
+    return format_text("expected length {}, got {}", state.length, got.length);
   if (got != state)
-    return "length " + std::to_string(got.length) +
-           " as expected, but the elements or their order differ";
+    return format_text("length {} as expected, but the elements or their order differ", got.length);
   return "this operation can come next, but then the remaining operations have no valid order";
 }
 
@@ -96,8 +94,7 @@ std::vector<ForgetfulOperation> with_answers_of(const History& history,
                                                 const Positions& remembered) {
   std::vector<ForgetfulOperation> operations;
   for (const std::size_t i : all) {
-    const bool is_forgotten =
-        std::find(remembered.begin(), remembered.end(), i) == remembered.end();
+    const bool is_forgotten = !std::ranges::contains(remembered, i);
     if (is_forgotten && !history.operations[i].input.number) continue;
     operations.push_back({as_list_operation(history.operations[i]), is_forgotten});
   }

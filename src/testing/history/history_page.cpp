@@ -154,11 +154,11 @@ std::string data_of(const History& history, const HistoryFinding& finding) {
 }
 
 std::string title_of(const History& history, const HistoryFinding& finding) {
-  const std::string seed = "Seed " + std::to_string(history.seed) + ": ";
+  const std::string seed = format_text("Seed {}: ", history.seed);
   if (finding.kind == Kind::model)
-    return seed + "the history of list " +
-           std::to_string(history.operations[*finding.impossible].input.key) +
-           " is not linearizable";
+    return format_text("{}the history of list {} is not linearizable",
+                       seed,
+                       history.operations[*finding.impossible].input.key);
   if (finding.kind == Kind::log_position) return seed + "a stale answer";
   return seed + (history.failure ? "failed" : "no violation found");
 }

@@ -159,11 +159,10 @@ std::string to_text(const HttpRequest& request) {
 std::string to_text(const HttpResponse& response) {
   const bool upgrades = response.status == 101;
   const auto reason = http::obsolete_reason(http::int_to_status(response.status));
-  std::string text =
-      "HTTP/1.1 " + std::to_string(response.status) + " " + std::string(reason) + "\r\n";
+  std::string text = format_text("HTTP/1.1 {} {}\r\n", response.status, reason);
   append_headers(text, response.headers);
   if (!upgrades) {
-    text += "Content-Length: " + std::to_string(response.body.size()) + "\r\nConnection: close\r\n";
+    text += format_text("Content-Length: {}\r\nConnection: close\r\n", response.body.size());
   }
   return text + "\r\n" + response.body;
 }

@@ -10,10 +10,6 @@ namespace raftkit::transport {
 
 namespace {
 
-bool has(const std::vector<std::string>& urls, const std::string& url) {
-  return std::find(urls.begin(), urls.end(), url) != urls.end();
-}
-
 bool is_https_url(const std::string& text) {
   const auto url = parse_url(text);
   return url && url->is_encrypted;
@@ -142,7 +138,7 @@ Result<void> PeerLink::admit_process(std::uint64_t process, TimePoint now) {
   if (process == process_) return {};
   if (is_checking_) return try_again;
   if (!std::holds_alternative<Established>(state_) || !is_at_its_address()) return {};
-  if (std::ranges::count(earlier_callers_, process) > 0) {
+  if (std::ranges::contains(earlier_callers_, process)) {
     return Error(
         Errc::duplicate_member,
         "two processes run as " + member + ", and the one at " + url() + " keeps its place");
@@ -202,7 +198,7 @@ void PeerLink::update_urls(TimePoint now) {
   const std::string current = urls_.empty() ? std::string() : url();
   const auto before = std::exchange(urls_, address_.peer_urls);
   for (const std::string& url : callback_urls()) {
-    if (!has(urls_, url)) urls_.push_back(url);
+    if (!std::ranges::contains(urls_, url)) urls_.push_back(url);
   }
   if (urls_ == before) return;
   const bool waiting = std::holds_alternative<Waiting>(state_);
@@ -296,7 +292,7 @@ std::optional<wire::Notices> PeerLink::next_notices() {
 }
 
 bool PeerLink::is_at_its_address() const {
-  return has(address_.peer_urls, url());
+  return std::ranges::contains(address_.peer_urls, url());
 }
 
 void PeerLink::drop_queued() {

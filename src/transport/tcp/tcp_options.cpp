@@ -1,5 +1,6 @@
 #include <array>
 
+#include "raftkit/detail/text.hpp"
 #include "raftkit/tcp_transport.hpp"
 
 #include "transport/snapshots/snapshot_stream.hpp"
@@ -43,10 +44,9 @@ Result<void> TcpTransportOptions::validate() const {
   };
   for (const Size& size : sizes) {
     if (size.value < size.min || size.value > size.max) {
-      return refused(
-          size.name,
-          std::to_string(size.value),
-          "must be from " + std::to_string(size.min) + " to " + std::to_string(size.max));
+      return refused(size.name,
+                     std::to_string(size.value),
+                     format_text("must be from {} to {}", size.min, size.max));
     }
   }
 

@@ -84,7 +84,7 @@ Result<KeyFile> read_key_file(std::string_view option, const std::string& path) 
 
 Result<KeyPtr> parse_private_key(const KeyFile& file) {
   if (KeyPtr key = first_key_in(file.content, decode_private_key)) return key;
-  if (file.content.find("ENCRYPTED") != std::string::npos)
+  if (file.content.contains("ENCRYPTED"))
     return unusable_key_file(file, "the key is encrypted; decrypt it with openssl pkey -in FILE");
   return unusable_key_file(
       file, "the file must contain a private key in PEM; create one with openssl genpkey");

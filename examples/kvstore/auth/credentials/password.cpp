@@ -59,7 +59,7 @@ std::string dummy_setting(int cost) {
 Result<std::string> hash_password(std::string_view password, int cost) {
   if (password.size() > kMaxPasswordBytes)
     return Error(Errc::invalid_argument, "bcrypt: password length exceeds 72 bytes");
-  if (password.find('\0') != std::string_view::npos)
+  if (password.contains('\0'))
     return Error(Errc::invalid_argument, "bcrypt: password contains a NUL byte");
   if (cost < kMinBcryptCost || cost > kMaxBcryptCost)
     return Error(Errc::invalid_argument,
@@ -100,7 +100,7 @@ std::optional<std::string> decode_password_hash(std::string_view base64) {
 }
 
 bool verify_password(std::string_view password, std::string_view hash, int dummy_cost) {
-  if (!is_bcrypt_hash(hash) || password.find('\0') != std::string_view::npos) {
+  if (!is_bcrypt_hash(hash) || password.contains('\0')) {
     run_bcrypt(password, dummy_setting(dummy_cost));
     return false;
   }

@@ -114,7 +114,7 @@ std::string ignored_setting_warning(const TokenOptions& options, const std::stri
 
 Result<TokenOptions> parse_auth_token(std::string_view text, std::vector<std::string>& warnings) {
   // The messages below quote parts of the value, and they must not quote a key.
-  if (text.find("-----BEGIN") != std::string_view::npos)
+  if (text.contains("-----BEGIN"))
     return Error(Errc::invalid_option,
                  "the value contains a key in PEM; write the key to a file and give its path");
   const std::string type(text.substr(0, text.find(',')));

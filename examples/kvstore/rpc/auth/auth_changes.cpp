@@ -79,7 +79,7 @@ void propose_auth_change(const ServiceContext& context,
 std::optional<Status> password_refusal(std::string_view password) {
   if (password.size() > auth::kMaxPasswordBytes)
     return Status{StatusCode::unknown, "bcrypt: password length exceeds 72 bytes"};
-  if (password.find('\0') != std::string_view::npos)
+  if (password.contains('\0'))
     return Status{StatusCode::invalid_argument, "kvstore: a password cannot contain a NUL byte"};
   return std::nullopt;
 }

@@ -99,7 +99,7 @@ void LoginQueue::drop_surplus_guesses(Lane& lane) {
   if (lane.waiting.size() <= kMaxWaitingWhenSlowed) return;
   std::vector<std::string> kept;
   const auto surplus = std::ranges::find_if(lane.waiting, [&](const Attempt& attempt) {
-    if (attempt.guess.empty() || std::ranges::count(kept, attempt.guess) == 0)
+    if (attempt.guess.empty() || !std::ranges::contains(kept, attempt.guess))
       kept.push_back(attempt.guess);
     return kept.size() > kMaxWaitingWhenSlowed;
   });

@@ -43,8 +43,7 @@ void trim_login(LoginCall::Request& request) {
   LoginCall::Request trimmed;
   trimmed.set_name(request.name().substr(0, auth::kMaxTokenBytes));
   trimmed.set_password(request.password().substr(0, auth::kMaxPasswordBytes));
-  if (request.password().find('\0') != std::string::npos)
-    trimmed.mutable_password()->push_back('\0');
+  if (request.password().contains('\0')) trimmed.mutable_password()->push_back('\0');
   request.Swap(&trimmed);
 }
 

@@ -17,7 +17,7 @@ using Replicas = std::vector<SimReplica*>;
 
 bool is_quorum_of(const Membership& membership, const Replicas& replicas) {
   return !membership.voters.empty() && core::is_quorum(membership, [&](NodeId voter) {
-    return std::ranges::count(replicas, voter, &SimReplica::id) > 0;
+    return std::ranges::contains(replicas, voter, &SimReplica::id);
   });
 }
 

@@ -23,7 +23,7 @@ Unmet unmet_by_leader(const SimGroup& group) {
   const SimReplica* leader = group.settled_leader();
   if (leader == nullptr) return "liveness: no leader is followed by all members";
   const bool has_data_quorum = core::is_quorum(group.membership(), [&](NodeId voter) {
-    return std::ranges::count(group.serving(), voter, &SimReplica::id) > 0;
+    return std::ranges::contains(group.serving(), voter, &SimReplica::id);
   });
   if (leader->driver().relies_on_witness() && has_data_quorum)
     return "reliance: a leader still relies on a witness";
@@ -117,7 +117,7 @@ Unmet untidy(SimWorld& world) {
 bool has_quorum(const SimGroup& group) {
   const std::vector<SimReplica*> members = group.members();
   return core::is_quorum(group.membership(), [&](NodeId voter) {
-    return std::ranges::count(members, voter, &SimReplica::id) > 0;
+    return std::ranges::contains(members, voter, &SimReplica::id);
   });
 }
 

@@ -245,7 +245,7 @@ void SimReplica::on_event(const Event& event) {
 /// The leader has chosen between its last flush and now, and a report may have come meanwhile. (C4)
 void SimReplica::check_successor(NodeId target) const {
   world_.expect(
-      std::ranges::count(unfit_, target) == 0 || driver().reports().health_of(target).works(),
+      !std::ranges::contains(unfit_, target) || driver().reports().health_of(target).works(),
       "hand-over: ",
       id_,
       " hands over to ",
@@ -307,7 +307,7 @@ void SimReplica::on_flushed() {
   for (const NodeId voter : driver().membership()->voters) {
     if (driver().reports().health_of(voter).works()) continue;
     // The event of a transfer waits for the next Ready, so the report may be newer than the choice.
-    if (driver().status().transfer_target != voter || std::ranges::count(unfit_before, voter) > 0)
+    if (driver().status().transfer_target != voter || std::ranges::contains(unfit_before, voter))
       unfit_.push_back(voter);
   }
   // Nobody could tell a sole voter that it is not the original.
@@ -327,7 +327,7 @@ bool SimReplica::is_expected(const Error& error) const {
     return error == Errc::store_mismatch || error == Errc::removed ||
            error == Errc::duplicate_member || (error == Errc::corrupt_data && !host_.is_node());
   return error == Errc::removed || (error == Errc::invariant_violated && has_spoiled_batch_) ||
-         error.message().find(ListMachine::kInjectedFault) != std::string::npos;
+         error.message().contains(ListMachine::kInjectedFault);
 }
 
 void SimReplica::on_failed(const Error& error) {

@@ -116,7 +116,7 @@ bool SimTraffic::sends_notices(NodeId host, const Bytes& notices) {
     const SimNotice sent{host_.id(), host, notice};
     const bool is_kept = world_.options.owned && notice.kind >= hub::NoticeKind::invite &&
                          notice.kind <= hub::NoticeKind::dismiss;
-    if (is_kept && std::ranges::count(world_.notices, sent) == 0) world_.notices.push_back(sent);
+    if (is_kept && !std::ranges::contains(world_.notices, sent)) world_.notices.push_back(sent);
   }
   if (decoded->notices.empty() || notices_to_lose_ == 0) return true;
   --notices_to_lose_;

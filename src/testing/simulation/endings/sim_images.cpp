@@ -347,12 +347,11 @@ void SimImages::clone() {
 bool SimImages::is_verdict(const Error& error) {
   return (error == Errc::corrupt_data || error == Errc::store_mismatch ||
           error == Errc::duplicate_member) &&
-         error.message().find("member/") == std::string::npos;
+         !error.message().contains("member/");
 }
 
 void SimImages::on_verdict(const SimReplica& replica, const Error& error) {
-  world_.marks.hit_if(error.message().find("only copy") != std::string::npos,
-                      "images: only copy kept");
+  world_.marks.hit_if(error.message().contains("only copy"), "images: only copy kept");
   judged_.insert_or_assign(&replica, applied_history_of(replica));
 }
 

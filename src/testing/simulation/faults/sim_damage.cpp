@@ -52,7 +52,7 @@ bool can_get_entries(const SimReplica* replica, const std::vector<SimReplica*>& 
   }
   return are_stored || std::ranges::any_of(sources, [&](const SimReplica* source) {
            const EntryId state = source->driver().dispatched().last;
-           const bool is_in_log = std::ranges::count(log, state, &Entry::id) > 0;
+           const bool is_in_log = std::ranges::contains(log, state, &Entry::id);
            return has_sound_state(source) &&
                   (is_in_log ? state.index >= last_lost : state > log.back().id);
          });

@@ -135,7 +135,7 @@ bool SimFaults::lose_hosts(const Target& target) {
   const auto can_lose = [this](const SimHost* each) { return operator_.can_lose(*each); };
   const auto keeps_quorum = [&](const auto& each) {
     const auto stays = [&](NodeId voter) {
-      return std::ranges::count(lost, &each.second.replicas.at(voter)->host()) == 0;
+      return !std::ranges::contains(lost, &each.second.replicas.at(voter)->host());
     };
     return core::is_quorum(each.second.membership(), stays);
   };

@@ -17,7 +17,7 @@ namespace {
 bool is_damage_report(const Error& error) {
   const bool is_typed =
       error == Errc::corrupt_data || error == Errc::io_error || error == Errc::storage_failed;
-  return is_typed && error.message().find("member/") != std::string::npos;
+  return is_typed && error.message().contains("member/");
 }
 
 }  // namespace
@@ -75,7 +75,7 @@ void SimLog::recover_catalog() {
     const ReplicaId replica{each.first, each.second.member};
     if (std::ranges::binary_search(found.erased, replica)) note_erased(replica);
     return each.second.may_be_missing &&
-           std::ranges::count(found.stored, replica.group, &ReplicaId::group) == 0;
+           !std::ranges::contains(found.stored, replica.group, &ReplicaId::group);
   });
   require(found.stored.size() == models_.size(), "durability: a crash loses or revives a group");
   require(std::ranges::includes(found.erased, erased_), "tombstones: a crash loses a tombstone");
@@ -93,7 +93,7 @@ std::size_t SimLog::count_survivors(GroupId group, const Model& model) {
   // A write that replaces lost entries can leave the log's shape as it was.
   const auto is_expected = [&] {
     if (!storage::is_same(**loaded, expected.log)) return false;
-    if (std::ranges::count(expected.entries, EntryType::lost, &Entry::type) == 0) return true;
+    if (!std::ranges::contains(expected.entries, EntryType::lost, &Entry::type)) return true;
     const auto found = files_.read_all(group);
     return !found || found->entries == expected.entries;
   };

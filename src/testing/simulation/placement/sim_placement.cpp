@@ -83,7 +83,7 @@ placement::ListChange SimPlacement::missing_in(const ClusterStatus& status) cons
       change.retired[host.member.id] = true;
   }
   for (GroupId id{world_.settings.placement.groups}; id.value < groups_; ++id.value) {
-    if (std::ranges::count(status.groups, id) == 0) change.added.try_emplace(id);
+    if (!std::ranges::contains(status.groups, id)) change.added.try_emplace(id);
   }
   if (status.is_paused != orders_.is_paused) change.paused = orders_.is_paused;
   return change;
@@ -91,13 +91,13 @@ placement::ListChange SimPlacement::missing_in(const ClusterStatus& status) cons
 
 void SimPlacement::follow_advice(const std::string& reason) {
   for (const auto& [id, each] : world_.hosts) {
-    if (each->faults.is_lost && reason.find("retire those") != std::string::npos) retire(*each);
+    if (each->faults.is_lost && reason.contains("retire those")) retire(*each);
   }
-  if (reason.find("no host has room") == std::string::npos) return;
+  if (!reason.contains("no host has room")) return;
   world_.marks.hit("placement: no host has room");
   if (!world_.is_healed || !world_.settings.disk_bytes || world_.now() < next_purchase_) return;
   next_purchase_ = world_.now() + seconds(12);
-  const bool names_zone = reason.find("in the zone") != std::string::npos;
+  const bool names_zone = reason.contains("in the zone");
   add_host(names_zone ? std::optional(static_cast<std::uint32_t>(reason.back() - '0'))
                       : std::nullopt);
   world_.hosts.rbegin()->second->disk_share = SimDisks::kLargeShare;

@@ -162,7 +162,7 @@ void SimPlacementJudge::watch_quorums() {
     if (!host->is_up()) continue;
     const auto id_of = [](const ClusterStatus::Host& each) { return each.member.id; };
     if (!host->is_responsive() || world_.path_faults > 0 ||
-        std::ranges::count(host->placement().status().hosts, id, id_of) == 0)
+        !std::ranges::contains(host->placement().status().hosts, id, id_of))
       excuse_delays();
   }
   for (const auto& [id, group] : world_.groups) {
@@ -225,7 +225,7 @@ void SimPlacementJudge::require_service() {
     const auto lists_it = [&](const auto& other) {
       const auto id_of = [](const ClusterStatus::Host& each) { return each.member.id; };
       return other.second->is_responsive() &&
-             std::ranges::count(other.second->placement().status().hosts, host.id(), id_of) > 0;
+             std::ranges::contains(other.second->placement().status().hosts, host.id(), id_of);
     };
     if (!host.is_responsive() || group.id == kHostListGroup ||
         !core::is_quorum(group.membership(), runs) ||
