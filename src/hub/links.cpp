@@ -273,7 +273,6 @@ void Links::send(NodeId host, Link& link) {
                           {part.begin(), part.end()},
                           link.users > 0,
                           cannot_write_,
-                          Notices::kVersion,
                           tickets_.asked_of(host),
                           tickets_.granted_to(host),
                           options_.tick_milliseconds,

@@ -30,7 +30,6 @@ void set_header_field(Notices& notices, std::uint32_t field, std::uint64_t numbe
   if (field == 2) notices.number = number;
   if (field == 4) notices.wants_beats = number != 0;
   if (field == 5) notices.cannot_write = number != 0;
-  if (field == 6) notices.version = static_cast<std::uint32_t>(number);
   if (field == 7) notices.ticket = number;
   if (field == 8) notices.granted_ticket = number;
   if (field == 9) notices.beat_milliseconds = static_cast<std::uint32_t>(number);
@@ -62,8 +61,7 @@ Bytes encode(const Notices& notices) {
   writer.varint(2, notices.number);
   writer.varint(4, notices.wants_beats ? 1 : 0);
   writer.varint(5, notices.cannot_write ? 1 : 0);
-  writer.varint(6, notices.version);
-  writer.varint(7, notices.ticket);
+  writer.varint(7, notices.ticket);  // Field 6 is reserved.
   writer.varint(8, notices.granted_ticket);
   writer.varint(9, notices.beat_milliseconds);
   writer.varint(10, notices.origin);

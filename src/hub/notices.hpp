@@ -68,15 +68,12 @@ struct Notice {
 struct Notices {
   /// So many fit into the 256 KiB that a transport carries.
   static constexpr std::size_t kMost = 3'000;
-  /// A host of 0.7.0 takes a sender of a lower version for one that lacks some kinds of notices.
-  static constexpr std::uint32_t kVersion = 2;
 
   std::uint64_t epoch = 0;
   std::uint64_t number = 0;
   std::vector<Notice> notices;
   bool wants_beats = false;          ///< the sender has a group with a member on the receiving host
   bool cannot_write = false;         ///< the sender's disk is full or hangs
-  std::uint32_t version = 0;         ///< kVersion of the sender
   std::uint64_t ticket = 0;          ///< the sender wants to send a snapshot; see SnapshotTickets
   std::uint64_t granted_ticket = 0;  ///< the receiver may send one
   std::uint32_t beat_milliseconds = 0;  ///< the sender's heartbeat interval

@@ -24,7 +24,6 @@ constexpr const char* kStore = "X-Raftkit-Store";
 constexpr const char* kVersion = "X-Raftkit-Version";
 constexpr const char* kNonce = "X-Raftkit-Nonce";
 constexpr const char* kProgram = "X-Raftkit-Program";
-constexpr const char* kWitnesses = "X-Raftkit-Witnesses";
 constexpr const char* kFounders = "X-Raftkit-Founders";
 constexpr const char* kProcess = "X-Raftkit-Process";
 constexpr const char* kIdleTimeout = "X-Raftkit-Idle-Timeout";
@@ -159,7 +158,6 @@ HttpRequest to_request(const Hello& hello, const std::string& host) {
            {kVersion, text_of(hello.versions)},
            {kNonce, to_hex(hello.nonce)},
            {kProgram, std::to_string(hello.program_version)},
-           {kWitnesses, "1"},
            {kFounders, to_hex(hello.founding_digest)},
            {kProcess, to_hex(hello.process)},
            {kKnowsUpTo, to_hex(hello.knows_up_to.value)},
@@ -238,7 +236,6 @@ HttpResponse to_response(const Welcome& welcome) {
            {kVersion, std::to_string(welcome.version)},
            {kNonce, to_hex(welcome.nonce)},
            {kProgram, std::to_string(welcome.program_version)},
-           {kWitnesses, "1"},
            {kProcess, to_hex(welcome.process)},
            {kIdleTimeout, std::to_string(welcome.idle_timeout_milliseconds)}},
           ""};

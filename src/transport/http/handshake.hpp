@@ -10,7 +10,6 @@
 //   X-Raftkit-Version: 2-2                  the protocol versions of the caller; a host offers 2-3
 //   X-Raftkit-Nonce: 5eed                   drawn for this connection
 //   X-Raftkit-Program: 4                    the embedder's version, in decimal; may be missing
-//   X-Raftkit-Witnesses: 1                  version 0.7.0 requires it of the peers of a witness
 //   X-Raftkit-Process: 77a1                 drawn at the start; missing up to version 0.4.0
 //   X-Raftkit-Knows-Up-To: 2a               how far the caller's knowledge of the members goes
 //   X-PeerURLs: http://10.0.0.1:2380        where the caller is reached, separated by commas

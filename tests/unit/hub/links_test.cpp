@@ -95,8 +95,8 @@ TEST_CASE_METHOD(Linked, "A host sends each peer one numbered beat per tick", "[
   tick(3);
 
   REQUIRE(ports.packets.size() == 3);
-  CHECK(sent(0) == Notices{77, 0, {}, true, false, Notices::kVersion, 0, 0, 100});
-  CHECK(sent(2) == Notices{77, 2, {}, true, false, Notices::kVersion, 0, 0, 100});
+  CHECK(sent(0) == Notices{77, 0, {}, true, false, 0, 0, 100});
+  CHECK(sent(2) == Notices{77, 2, {}, true, false, 0, 0, 100});
 }
 
 TEST_CASE_METHOD(Linked,
@@ -124,7 +124,7 @@ TEST_CASE_METHOD(Linked, "Too many notices for one message are split", "[hub][li
   links.send();
 
   CHECK(sent(0).notices.size() == Notices::kMost);
-  CHECK(sent(1) == Notices{77, 1, {kSleep}, true, false, Notices::kVersion, 0, 0, 100});
+  CHECK(sent(1) == Notices{77, 1, {kSleep}, true, false, 0, 0, 100});
 }
 
 TEST_CASE_METHOD(Linked, "Each long outage of a peer is reported once", "[hub][links]") {

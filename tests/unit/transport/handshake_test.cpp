@@ -87,11 +87,6 @@ TEST_CASE("A peer that answers without naming its process is too old", "[transpo
   CHECK_THAT(read.error().message(), Catch::Contains("member b runs raftkit 0.4.0 or earlier"));
 }
 
-TEST_CASE("Both ends tell a member of 0.7.0 that they know witnesses", "[transport][handshake]") {
-  CHECK(to_request(good_hello(), "b:2380").headers.find("X-Raftkit-Witnesses") == "1");
-  CHECK(to_response(Welcome{}).headers.find("X-Raftkit-Witnesses") == "1");
-}
-
 TEST_CASE("A caller that fits is welcome", "[transport][handshake]") {
   const auto version = check(good_hello(), kSelf);
   REQUIRE(version);
