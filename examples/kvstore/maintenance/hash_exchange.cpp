@@ -27,7 +27,6 @@ class HashPoll : public std::enable_shared_from_this<HashPoll> {
 
   void start(std::int64_t revision) {
     request_.mutable_hash()->set_revision(revision);
-    request_.mutable_hash()->set_is_urgent(true);
     request_.mutable_hash()->set_ticket(
         static_cast<std::uint64_t>(began_.time_since_epoch().count()));
     ask();

@@ -150,11 +150,9 @@ void Services::answer(raftkit::NodeId from,
                       const LeaseKeeper::Reply& reply) {
   MemberRequest asked;
   if (!parse(request.span(), asked)) return reply(raftkit::Errc::not_supported);
-  if (context_.state_machine.is_withdrawn() && (asked.has_lease() || asked.has_leases()))
+  if (context_.state_machine.is_withdrawn() && asked.has_leases())
     return reply(raftkit::Errc::not_leader);
   switch (asked.request_case()) {
-    case MemberRequest::kLease:
-      return lease_keeper_.answer(asked.lease(), reply);
     case MemberRequest::kLeases:
       return lease_keeper_.answer(asked.leases(), reply);
     case MemberRequest::kHash:

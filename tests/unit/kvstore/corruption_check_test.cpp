@@ -3,7 +3,6 @@
 
 #include <deque>
 #include <map>
-#include <set>
 
 #include <catch2/catch.hpp>
 
@@ -93,7 +92,6 @@ class Cluster {
     return outcome;
   }
   [[nodiscard]] const raftkit::test::Lines& log() const { return *log_; }
-  [[nodiscard]] const std::set<NodeId>& urgently_asked() const { return urgently_asked_; }
   /// The members that CORRUPT names, as a follower has them from the log.
   [[nodiscard]] std::vector<std::uint64_t> alarms() {
     std::vector<std::uint64_t> named;
@@ -140,7 +138,6 @@ class Cluster {
     const auto broken = broken_.find(to.value);
     MemberRequest asked;
     REQUIRE(parse(request.span(), asked));
-    if (asked.hash().is_urgent()) urgently_asked_.insert(to);
     if (broken == broken_.end())
       return done({}, encode(members_[to.value - 1].responder.answer(NodeId{1}, asked.hash())));
     if (broken->second != Errc::corrupt_data) return done(broken->second.code(), {});
@@ -152,7 +149,6 @@ class Cluster {
   boost::asio::io_context io_;
   std::deque<Member> members_;
   std::map<std::uint64_t, raftkit::Error> broken_;
-  std::set<NodeId> urgently_asked_;
   std::shared_ptr<raftkit::test::Lines> log_ = std::make_shared<raftkit::test::Lines>();
   CorruptionCheck check_{
       io_,
@@ -197,14 +193,6 @@ TEST_CASE("Members that hold the same raise no alarm", "[kvstore][corruption_che
   CHECK(may_serve(agreement, 1));
   CHECK(cluster.alarms().empty());
   CHECK(cluster.log().size() == 0);
-}
-
-TEST_CASE("A comparison asks the others to hash without pauses", "[kvstore][corruption_check]") {
-  Cluster cluster;
-  cluster.put_everywhere("a", "1");
-
-  REQUIRE(cluster.compare());
-  CHECK(cluster.urgently_asked() == std::set{NodeId{2}, NodeId{3}});
 }
 
 TEST_CASE("A member that holds something else is named in the log and in an alarm",

@@ -178,19 +178,6 @@ TEST_CASE("A member does not wait for a leader for ever", "[kvstore][lease]") {
   CHECK(members.ask(7).error() == Errc::no_leader);
 }
 
-TEST_CASE("A leader answers the single question of a member of 0.7.0", "[kvstore][lease]") {
-  Pair members;
-  LeaseQuestion question;
-  question.set_id(7);
-  question.set_renews(true);
-  LeaseAnswer answer;
-  members.leader.keeper.answer(question, [&](const raftkit::Result<Bytes>& reply) {
-    REQUIRE(parse(reply.value().span(), answer));
-  });
-  members.io.run();
-  CHECK(answer.ttl() == 10);
-}
-
 TEST_CASE("A leader that was replaced while it answered promises nothing", "[kvstore][lease]") {
   Pair members;
   members.leader.replica.during_read = [&] { members.leader.replica.now.term = Term{4}; };

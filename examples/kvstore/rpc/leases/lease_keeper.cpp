@@ -181,12 +181,6 @@ void LeaseKeeper::finish(Inquiry inquiry, const Result<LeaseAnswer>& answer) {
   });
 }
 
-void LeaseKeeper::answer(const LeaseQuestion& question, const Reply& reply) {
-  answer_as_leader(question, [reply](const Result<LeaseAnswer>& answer) {
-    answer ? reply(encode(*answer)) : reply(answer.error());
-  });
-}
-
 void LeaseKeeper::answer(const LeaseQuestions& questions, const Reply& reply) {
   // The renewal of a lease that has just expired waits for the log, which may be full. It must not
   // take the rest of its batch along.

@@ -8,7 +8,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 #include <vector>
 
 #include <boost/asio/io_context.hpp>
@@ -53,9 +53,7 @@ class LeaseKeeper {
   void ask_with_others(const LeaseQuestion& question, Done done);
   /// Returns a hundredth of `ttl`, but at most 300 ms.
   [[nodiscard]] static std::chrono::milliseconds longest_wait(std::chrono::seconds ttl);
-  /// Answers the questions that another member has forwarded to this one. A member of 0.7.0 sends
-  /// them one by one until the leader has published its level.
-  void answer(const LeaseQuestion& question, const Reply& reply);
+  /// Answers the questions that another member has forwarded to this one.
   void answer(const LeaseQuestions& questions, const Reply& reply);
 
   [[nodiscard]] const lease::Lessor& lessor() const { return *lessor_; }
