@@ -25,7 +25,6 @@ std::string reason_to_wait(const ClusterView& view) {
   const placement::Overview& placed = view.overview;
   if (view.has(Code::paused)) return {};
   if (!placed.moves.empty()) return "moves under way: " + std::to_string(placed.moves.size());
-  if (!placed.leaders.empty() && !placed.marks_obstacles) return {};
   for (const std::string& each : placed.waiting) {
     const bool lasts =
         std::ranges::count(placed.obstacles, each, &placement::Obstacle::sentence) > 0;

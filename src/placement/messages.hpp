@@ -167,7 +167,7 @@ struct Overview {
       {};                                ///< hosts with replicas of groups that are not listed
   bool unused = false;                   ///< It keeps the numbers of the later fields.
   std::vector<Obstacle> obstacles = {};  ///< those of `waiting` that last
-  bool marks_obstacles = false;          ///< A coordinator of release 0.7.0 does not.
+  bool marks_obstacles = false;          ///< Always set, because release 0.8.0 reads it.
 
   void add(Obstacle obstacle) {
     waiting.push_back(obstacle.sentence);

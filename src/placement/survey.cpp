@@ -100,9 +100,7 @@ void Survey::note_member(GroupId group, const SeenMember& member, std::uint64_t 
   // A long command keeps all replicas busy alike, and a new one would be no faster.
   const bool are_all_busy = report && report->can_take &&
                             std::ranges::none_of(groups.at(group).led.members, &SeenMember::works);
-  // A leader of release 0.7.0 does not say whether a snapshot is on its way.
-  const bool is_unjudged = !member.is_voter && !member.has_run && !member.gap;
-  if (member.is_broken || !(are_all_busy || is_unjudged))
+  if (member.is_broken || !are_all_busy)
     add_trouble({group, member.host}, before, member.is_broken);
 }
 

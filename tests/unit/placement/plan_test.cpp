@@ -585,18 +585,17 @@ TEST_CASE("A target that advances in long steps is not given up", "[placement]")
   }
 }
 
-TEST_CASE("A snapshot from a leader of 0.7.0 may take any time", "[placement]") {
-  const bool is_older = GENERATE(false, true);
+TEST_CASE("A learner that has never run and makes no progress is removed", "[placement]") {
   Rounds rounds;
 
   const std::string orders =
-      rounds.run({.learner = 4, .hung = {4}}, 2 * kGraceTicks, [=](placement::HostReport& report) {
+      rounds.run({.learner = 4, .hung = {4}}, 2 * kGraceTicks, [](placement::HostReport& report) {
         placement::SeenMember& learner = report.led.at(GroupId{1}).members.back();
         learner.has_run = false;
-        if (!is_older) learner.gap.emplace();
+        learner.gap.emplace();
       });
 
-  CHECK(orders == (is_older ? "move 1 3>4;" : "remove 1 4>0;"));
+  CHECK(orders == "remove 1 4>0;");
 }
 
 TEST_CASE("A host keeps its share of the disk free, but no more than its data need",
