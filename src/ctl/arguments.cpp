@@ -8,7 +8,7 @@
 #include "raftkit/host_types.hpp"
 #include "raftkit/version.hpp"
 
-#include "base/text/text.hpp"
+#include "base/command_line.hpp"
 #include "config/go_values.hpp"
 
 namespace raftkit::ctl {
@@ -47,9 +47,7 @@ member's user or as root. The default command is status.
     if (scope != verb.scope)
       text.append("\n").append(headings.at(static_cast<std::size_t>(verb.scope))).append("\n");
     scope = verb.scope;
-    std::string line = std::string("  ").append(verb.name).append(" ").append(verb.arguments);
-    line.resize(35, ' ');
-    text.append(line).append(verb.help).append("\n");
+    text += format_text("  {:33}{}\n", format_text("{} {}", verb.name, verb.arguments), verb.help);
   }
   return text + R"(
 MEMBER, SOURCE and HOST are a name, an ID or a peer URL. Name a host that has no replica yet as
@@ -61,60 +59,12 @@ answered in time.
 )";
 }
 
-bool* flag_of(Arguments& given, std::string_view option) {
-  if (option == "-w" || option == "--watch") return &given.watches;
-  if (option == "-y" || option == "--yes") return &given.request.is_confirmed;
-  if (option == "--json") return &given.request.is_json;
-  if (option == "--stale") return &given.request.may_be_stale;
-  if (option == "--torn") return &given.request.may_be_torn;
-  return option == "--discard-data" ? &given.request.discards_data : nullptr;
-}
-
-Result<void> set_value(Arguments& given, std::string_view option, const std::string& value) {
-  const auto wrong = [&](const char* wanted) {
-    return Error(Errc::invalid_argument,
-                 std::string(option) + " takes " + wanted + ", and not " + config::quoted(value));
-  };
-  if (option == "-d" || option == "--data-dir") {
-    if (value.empty()) return wrong("a directory");
-    given.data_directory = value;
-  } else if (option == "-g" || option == "--group") {
-    const auto id = value == "hosts" ? kHostListGroup.value : parse_number<std::uint64_t>(value);
-    if (!id) return wrong("a decimal ID or \"hosts\"");
-    given.request.group = GroupId{*id};
-  } else if (option == "--timeout") {
-    const auto time = config::parse_duration(value);
-    given.timeout_seconds = parse_number<std::uint64_t>(value);
-    if (time && time->count() >= 0)
-      given.timeout_seconds = std::chrono::ceil<std::chrono::seconds>(*time).count();
-    if (!given.timeout_seconds) return wrong("a number of seconds, or a time such as 5m");
-  } else if (bool* const flag = flag_of(given, option)) {
-    const auto is_set = config::parse_boolean(value);
-    if (!is_set) return wrong("true or false");
-    *flag = *is_set;
-  } else {
-    return Error(Errc::invalid_argument, "there is no option " + config::quoted(option));
-  }
-  return {};
-}
-
-/// Returns false for an option that needs a value, or is unknown.
-bool take_word(Arguments& given, const std::string& word) {
-  const bool is_first = given.request.words.empty();
-  if (word == "-h" || word == "--help" || (is_first && word == "help")) {
-    given.output = help_text();
-  } else if (word == "--version" || (is_first && word == "version")) {
-    given.output = "raftkit-ctl " + std::to_string(RAFTKIT_VERSION_MAJOR) + "." +
-                   std::to_string(RAFTKIT_VERSION_MINOR) + "." +
-                   std::to_string(RAFTKIT_VERSION_PATCH) + "\n";
-  } else if (bool* const flag = flag_of(given, word)) {
-    *flag = true;
-  } else if (word.starts_with('-')) {
-    return false;
-  } else {
-    given.request.words.push_back(word);
-  }
-  return true;
+bool set_timeout(Arguments& given, const std::string& value) {
+  const auto time = config::parse_duration(value);
+  given.timeout_seconds = parse_number<std::uint64_t>(value);
+  if (time && time->count() >= 0)
+    given.timeout_seconds = std::chrono::ceil<std::chrono::seconds>(*time).count();
+  return given.timeout_seconds.has_value();
 }
 
 Result<Arguments> complete(Arguments given) {
@@ -145,24 +95,43 @@ Result<Arguments> complete(Arguments given) {
 
 Result<Arguments> parse_arguments(const std::vector<std::string>& words) {
   Arguments given;
+  control::Request& request = given.request;
   bool has_two_groups = false;
-  for (auto word = words.begin(); word != words.end(); ++word) {
-    if (*word == "--") {
-      given.request.words.insert(given.request.words.end(), std::next(word), words.end());
-      break;
-    }
-    if (take_word(given, *word)) continue;
-    auto [option, value] = config::cut(*word, '=');
-    if (option == *word && std::next(word) != words.end()) value = *++word;
-    const auto earlier = given.request.group;
-    if (auto set = set_value(given, option, std::string(value)); !set)
-      return std::move(set).error();
-    has_two_groups = has_two_groups || (earlier && earlier != given.request.group);
-  }
+  bool shows_help = false;
+  bool shows_version = false;
+  const auto set_group = [&](const std::string& value) {
+    const auto id = value == "hosts" ? kHostListGroup.value : parse_number<std::uint64_t>(value);
+    has_two_groups = has_two_groups || (request.group && request.group->value != id);
+    request.group = GroupId{id.value_or(0)};
+    return id.has_value();
+  };
+  const auto line = base::parse_command_line(
+      words,
+      {base::text_option("data-dir", "a directory", given.data_directory, 'd'),
+       {"group", "a decimal ID or \"hosts\"", set_group, 'g'},
+       {"timeout",
+        "a number of seconds, or a time such as 5m",
+        std::bind_front(set_timeout, std::ref(given))},
+       base::flag_option("watch", given.watches, 'w'),
+       base::flag_option("yes", request.is_confirmed, 'y'),
+       base::flag_option("json", request.is_json),
+       base::flag_option("stale", request.may_be_stale),
+       base::flag_option("torn", request.may_be_torn),
+       base::flag_option("discard-data", request.discards_data),
+       base::flag_option("help", shows_help, 'h'),
+       base::flag_option("version", shows_version)});
+  if (!line) return line.error();
+  request.words = line->operands;
+  const std::string verb = request.words.empty() ? "" : request.words.front();
   // The last --group counts, but a removal cannot be undone.
-  if (has_two_groups && !given.request.words.empty() &&
-      given.request.words.front() == "remove-group")
+  if (has_two_groups && verb == "remove-group")
     return Error(Errc::invalid_argument, "remove-group takes one --group; run it for each group");
+  if (shows_version || verb == "version")
+    given.output = format_text("raftkit-ctl {}.{}.{}\n",
+                               RAFTKIT_VERSION_MAJOR,
+                               RAFTKIT_VERSION_MINOR,
+                               RAFTKIT_VERSION_PATCH);
+  if (shows_help || verb == "help") given.output = help_text();
   return given.output.empty() ? complete(given) : given;
 }
 

@@ -1,10 +1,7 @@
 // The program raftkit-inspect.
 #include <algorithm>
-#include <array>
-#include <charconv>
 #include <chrono>
 #include <filesystem>
-#include <getopt.h>
 #include <iomanip>
 #include <iostream>
 #include <string>
@@ -12,6 +9,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include "base/command_line.hpp"
 #include "inspect/inspection.hpp"
 #include "inspect/print.hpp"
 #include "placement/cluster_backup.hpp"
@@ -61,88 +59,47 @@ struct Arguments {
   std::exit(2);  // NOLINT(concurrency-mt-unsafe): before any thread
 }
 
-Index to_index(std::string_view text, const std::string& whole) {
-  std::uint64_t number = 0;
-  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (parsed.ec != std::errc() || parsed.ptr != text.data() + text.size())
-    refuse("--entries " + whole + ": write an index, or a range such as 120-130");
-  return Index{number};
-}
-
-inspect::Range to_range(const std::string& text) {
-  const auto dash = text.find('-');
-  const Index first = to_index(std::string_view(text).substr(0, dash), text);
-  if (dash == std::string::npos) return {first, first};
-  const inspect::Range range{first, to_index(std::string_view(text).substr(dash + 1), text)};
-  if (range.is_empty()) refuse("--entries " + text + ": the second index is before the first");
-  return range;
-}
-
-GroupId to_group(std::string_view text) {
-  GroupId group;
-  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), group.value);
-  if (parsed.ec != std::errc() || parsed.ptr != text.data() + text.size())
-    refuse("--group " + std::string(text) + ": write the group's ID as a decimal number");
-  return group;
-}
-
-Arguments parse(int argc, char** argv) {
-  enum : int { kVerify = 1, kRecords, kEntries, kJson, kRepair, kWalDir, kGroup, kVersion, kHelp };
-  const std::array<option, 10> kOptions = {{{"verify", no_argument, nullptr, kVerify},
-                                            {"records", no_argument, nullptr, kRecords},
-                                            {"entries", required_argument, nullptr, kEntries},
-                                            {"json", no_argument, nullptr, kJson},
-                                            {"repair-tail", no_argument, nullptr, kRepair},
-                                            {"wal-dir", required_argument, nullptr, kWalDir},
-                                            {"group", required_argument, nullptr, kGroup},
-                                            {"version", no_argument, nullptr, kVersion},
-                                            {"help", no_argument, nullptr, kHelp},
-                                            {nullptr, 0, nullptr, 0}}};
+Arguments parse(const std::vector<std::string>& words) {
   Arguments arguments;
-  for (int found = 0; found != -1;) {
-    // NOLINTNEXTLINE(concurrency-mt-unsafe): before any thread
-    found = getopt_long(argc, argv, "h", kOptions.data(), nullptr);
-    switch (found) {
-      case kVerify:
-        arguments.inspect.is_thorough = true;
-        break;
-      case kRecords:
-        arguments.inspect.lists_records = true;
-        break;
-      case kEntries:
-        arguments.inspect.entries = to_range(optarg);
-        break;
-      case kJson:
-        arguments.json = true;
-        break;
-      case kRepair:
-        arguments.repairs_tail = true;
-        break;
-      case kWalDir:
-        arguments.inspect.wal_dir = optarg;
-        break;
-      case kGroup:
-        arguments.inspect.group = to_group(optarg);
-        break;
-      case kVersion:
-        std::cout << "raftkit-inspect Version: " RAFTKIT_VERSION "\n";
-        std::exit(0);  // NOLINT(concurrency-mt-unsafe): before any thread
-      case 'h':
-      case kHelp:
-        std::cout << kUsage;
-        std::exit(0);  // NOLINT(concurrency-mt-unsafe): before any thread
-      case -1:
-        break;
-      default:  // getopt has said why
-        std::cerr << "See 'raftkit-inspect --help'.\n";
-        std::exit(2);  // NOLINT(concurrency-mt-unsafe): before any thread
-    }
+  inspect::InspectOptions& inspect = arguments.inspect;
+  const auto set_entries = [&inspect](const std::string& value) {
+    const auto [from, to] = config::cut(value, '-');
+    const auto first = parse_number<std::uint64_t>(from);
+    const auto last = from == value ? first : parse_number<std::uint64_t>(to);
+    inspect.entries = {Index{first.value_or(0)}, Index{last.value_or(0)}};
+    return first && first <= last;
+  };
+  const auto set_group = [&inspect](const std::string& value) {
+    const auto id = parse_number<std::uint64_t>(value);
+    inspect.group = GroupId{id.value_or(0)};
+    return id.has_value();
+  };
+  const auto set_wal_dir = [&inspect](const std::string& value) {
+    inspect.wal_dir = value;  // It may be empty, as for the member.
+    return true;
+  };
+  bool shows_help = false;
+  bool shows_version = false;
+  const auto line = base::parse_command_line(
+      words,
+      {{"entries", "an index, or a rising range such as 120-130", set_entries},
+       {"group", "a decimal ID", set_group},
+       {"wal-dir", "a directory", set_wal_dir},
+       base::flag_option("verify", inspect.is_thorough),
+       base::flag_option("records", inspect.lists_records),
+       base::flag_option("json", arguments.json),
+       base::flag_option("repair-tail", arguments.repairs_tail),
+       base::flag_option("help", shows_help, 'h'),
+       base::flag_option("version", shows_version)});
+  if (!line) refuse(line.error().message());
+  if (shows_help || shows_version) {
+    std::cout << (shows_help ? kUsage : "raftkit-inspect Version: " RAFTKIT_VERSION "\n");
+    std::exit(0);  // NOLINT(concurrency-mt-unsafe): before any thread
   }
-  if (argc - optind != 1) refuse("give exactly one directory or backup file");
-  std::string& directory = arguments.inspect.directory = argv[optind];
+  if (line->operands.size() != 1) refuse("give exactly one directory or backup file");
+  std::string& directory = inspect.directory = line->operands.front();
   while (directory.size() > 1 && directory.back() == '/')
     directory.pop_back();
-  const auto& inspect = arguments.inspect;
   if (arguments.repairs_tail &&
       (inspect.is_thorough || inspect.lists_records || inspect.entries || arguments.json))
     refuse("--repair-tail cannot be combined with --verify, --records, --entries or --json");
@@ -290,7 +247,7 @@ int verify_cluster_backup(const Arguments& arguments, ProgressLine& line) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  Arguments arguments = parse(argc, argv);
+  Arguments arguments = parse({argv + std::min(argc, 1), argv + argc});
   ProgressLine line;
   if (isatty(STDERR_FILENO) != 0)
     arguments.inspect.progress = [&](std::string_view what,

@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <array>
-#include <cstdio>
-#include <iomanip>
 #include <ostream>
+
+#include "raftkit/detail/text.hpp"
 
 #include "base/origin.hpp"
 #include "base/verdict.hpp"
@@ -20,9 +20,7 @@ std::string in_units(std::uint64_t bytes) {
   std::size_t unit = 0;
   for (; value >= 1024 && unit + 1 < kUnits.size(); ++unit)
     value /= 1024;
-  std::array<char, 32> text{};
-  std::snprintf(text.data(), text.size(), "%.1f %s", value, kUnits.at(unit));
-  return text.data();
+  return format_text("{:.1f} {}", value, kUnits.at(unit));
 }
 
 std::string count(std::uint64_t number, const std::string& thing) {
@@ -69,23 +67,20 @@ std::string to_text(const Membership& membership) {
 std::string printable(std::string_view bytes) {
   std::string text;
   for (const char c : bytes) {
-    std::array<char, 8> code{};
     const auto value = static_cast<unsigned char>(c);
     if (c == '\\') {
       text += "\\\\";
     } else if (value >= 0x20 && value < 0x7f) {
       text += c;
     } else {
-      std::snprintf(code.data(), code.size(), "\\x%02x", static_cast<unsigned>(value));
-      text += code.data();
+      text += format_text("\\x{:02x}", value);
     }
   }
   return text;
 }
 
 void print(std::ostream& out, const RecordReport& record) {
-  out << "      at " << std::setw(10) << record.offset << "  " << std::left << std::setw(11)
-      << name_of(record.kind) << std::right;
+  out << format_text("      at {:10}  {:11}", record.offset, name_of(record.kind));
   if (record.group.value != 0) out << " group " << record.group.value;
   if (record.member) out << " member " << to_string(*record.member);
   if (record.hard_state) out << " " << to_text(*record.hard_state) << ";";

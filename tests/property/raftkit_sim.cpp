@@ -78,14 +78,11 @@
 // later, so it tries a few seeds for each plan: some hundred to some thousand runs, a minute or
 // two.
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <chrono>
-#include <cstdio>
 #include <ctime>
 #include <filesystem>
 #include <fstream>
-#include <iomanip>
 #include <iostream>
 #include <limits>
 #include <mutex>
@@ -99,6 +96,7 @@
 
 #include "raftkit/testing/scenario.hpp"
 
+#include "base/command_line.hpp"
 #include "base/random.hpp"
 #include "testing/check.hpp"
 #include "testing/history/history_page.hpp"
@@ -165,7 +163,6 @@ Exit status: 0 the run passes, 1 it fails, 2 the command line or a file is wrong
 )";
 
 struct Arguments {
-  std::vector<std::string> given;  // the options, as they were written
   std::optional<std::uint64_t> seed;
   std::uint64_t seeds = 0;
   std::uint64_t first = 1;
@@ -197,14 +194,14 @@ struct Arguments {
   std::exit(2);  // NOLINT(concurrency-mt-unsafe): before any thread
 }
 
-std::uint64_t to_number(std::string_view option, const std::string& text) {
-  try {
-    std::size_t used = 0;
-    const std::uint64_t number = std::stoull(text, &used);
-    if (used == text.size() && text.front() != '-') return number;
-  } catch (const std::exception&) {  // what the sentence below says
-  }
-  refuse(std::string(option) + " " + text + ": not a number");
+template <class Number = std::uint64_t, class Field>
+base::ToolOption number_option(const char* name, Field& field) {
+  const auto set = [&field](const std::string& value) {
+    const auto number = parse_number<Number>(value);
+    field = number.value_or(0);
+    return number.has_value();
+  };
+  return {name, "a whole number of 0 or more", set};
 }
 
 /// Nothing that was asked for is left out in silence.
@@ -257,11 +254,11 @@ void refuse_what_would_be_ignored(const std::vector<std::string>& given) {
   }
 }
 
-void validate(const Arguments& arguments) {
+void validate(const Arguments& arguments, const std::vector<std::string>& given) {
   const int modes = int{arguments.seed.has_value()} + int{arguments.seeds > 0} +
                     int{!arguments.check.empty()} + int{!arguments.plan.empty()};
   if (modes != 1) refuse("give one of --seed, --seeds (at least 1), --plan and --check");
-  refuse_what_would_be_ignored(arguments.given);
+  refuse_what_would_be_ignored(given);
   if (arguments.nodes > 9) refuse("--nodes must be from 1 to 9");
   if (arguments.rate && (*arguments.rate < 1 || *arguments.rate > 1'000'000))
     refuse("--rate must be from 1 to 1000000");
@@ -273,63 +270,38 @@ void validate(const Arguments& arguments) {
 
 Arguments parse(const std::vector<std::string>& words) {
   Arguments arguments;
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    const std::string& option = words[i];
-    arguments.given.push_back(option);
-    const auto text = [&](const char* what) -> const std::string& {
-      if (i + 1 == words.size() || words[i + 1].empty()) refuse(option + " needs " + what);
-      return words[++i];
-    };
-    const auto value = [&] { return to_number(option, text("a number")); };
-    const auto* layout = std::ranges::find_if(testing::kSimLayouts, [&](const auto& each) {
-      return option == "--" + std::string(each.word);
-    });
-    if (option == "--help" || option == "-h") {
-      std::cout << kUsage;
-      std::exit(0);  // NOLINT(concurrency-mt-unsafe): before any thread
-    } else if (option == "--verbose") {
-      arguments.verbose = true;
-    } else if (option == "--marks") {
-      arguments.marks = true;
-    } else if (option == "--vary") {
-      arguments.varies = true;
-    } else if (option == "--groups") {
-      arguments.groups = true;
-    } else if (layout != testing::kSimLayouts.end()) {
-      arguments.layout.*layout->option = true;
-    } else if (option == "--seed") {
-      arguments.seed = value();
-    } else if (option == "--seeds") {
-      arguments.seeds = value();
-    } else if (option == "--first") {
-      arguments.first = value();
-    } else if (option == "--fresh") {
-      arguments.first = std::uint64_t{std::random_device()()} << 16;
-    } else if (option == "--jobs") {
-      arguments.jobs = static_cast<unsigned>(value());
-    } else if (option == "--nodes") {
-      arguments.nodes = value();
-    } else if (option == "--seconds") {
-      arguments.seconds = value();
-    } else if (option == "--rate") {
-      arguments.rate = value();
-    } else if (option == "--until-event") {
-      arguments.until_event = value();
-    } else if (option == "--history") {
-      arguments.history = text("a file");
-    } else if (option == "--html") {
-      arguments.html = text("a file");
-    } else if (option == "--plan") {
-      arguments.plan = text("a file or a directory");
-    } else if (option == "--shrink") {
-      arguments.shrink = text("a file");
-    } else if (option == "--check") {
-      arguments.check = text("a file");
-    } else {
-      refuse("unknown option '" + option + "'");
-    }
+  bool is_fresh = false;
+  bool shows_help = false;
+  std::vector options = {number_option("seed", arguments.seed),
+                         number_option("seeds", arguments.seeds),
+                         number_option("first", arguments.first),
+                         number_option<unsigned>("jobs", arguments.jobs),
+                         number_option("nodes", arguments.nodes),
+                         number_option("seconds", arguments.seconds),
+                         number_option("rate", arguments.rate),
+                         number_option("until-event", arguments.until_event),
+                         base::text_option("history", "a file", arguments.history),
+                         base::text_option("html", "a file", arguments.html),
+                         base::text_option("plan", "a file or a directory", arguments.plan),
+                         base::text_option("shrink", "a file", arguments.shrink),
+                         base::text_option("check", "a file", arguments.check),
+                         base::flag_option("verbose", arguments.verbose),
+                         base::flag_option("marks", arguments.marks),
+                         base::flag_option("vary", arguments.varies),
+                         base::flag_option("groups", arguments.groups),
+                         base::flag_option("fresh", is_fresh),
+                         base::flag_option("help", shows_help, 'h')};
+  for (const auto& [word, field, option] : testing::kSimLayouts)
+    options.push_back(base::flag_option(std::string(word), arguments.layout.*option));
+  const auto line = base::parse_command_line(words, options);
+  if (!line) refuse(line.error().message());
+  if (!line->operands.empty()) refuse("there is no option " + config::quoted(line->operands[0]));
+  if (shows_help) {
+    std::cout << kUsage;
+    std::exit(0);  // NOLINT(concurrency-mt-unsafe): before any thread
   }
-  validate(arguments);
+  if (is_fresh) arguments.first = std::uint64_t{std::random_device()()} << 16;
+  validate(arguments, line->options);
   return arguments;
 }
 
@@ -418,10 +390,11 @@ class Marks {
   }
 
   void print_table() const {
-    for (std::size_t mark = 0; mark < counts_.size(); ++mark) {
-      std::cout << std::setw(12) << counts_[mark] << " times in " << std::setw(7) << runs_[mark]
-                << " runs  " << testing::simulation_marks()[mark] << '\n';
-    }
+    for (std::size_t mark = 0; mark < counts_.size(); ++mark)
+      std::cout << format_text("{:12} times in {:7} runs  {}\n",
+                               counts_[mark],
+                               runs_[mark],
+                               testing::simulation_marks()[mark]);
   }
 
   void print_summary() const {
@@ -608,13 +581,10 @@ class Summary {
 
   int finish() {
     const auto cpu_seconds = static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
-    std::array<char, 80> cost{};
-    std::snprintf(cost.data(),
-                  cost.size(),
-                  "%.1f s of CPU, %.1f simulated hours per CPU minute",
-                  cpu_seconds,
-                  simulated_hours() * 60 / cpu_seconds);
-    std::cout << '\r' << line() << ", " << cost.data() << '\n'
+    std::cout << format_text("\r{}, {:.1f} s of CPU, {:.1f} simulated hours per CPU minute\n",
+                             line(),
+                             cpu_seconds,
+                             simulated_hours() * 60 / cpu_seconds)
               << operations_ << " operations" << at_least(fewest_operations_, "") << ", "
               << unknown_ << " of unknown outcome; " << incomplete_
               << " histories not searched to the end\n"
@@ -651,15 +621,11 @@ class Summary {
     return std::chrono::duration<double, std::ratio<3600>>(simulated_).count();
   }
   [[nodiscard]] std::string line() const {
-    std::array<char, 160> text{};
-    std::snprintf(text.data(),
-                  text.size(),
-                  "%llu seeds, %.1f simulated hours, %.1f million events, %llu failed",
-                  static_cast<unsigned long long>(seeds_),
-                  simulated_hours(),
-                  static_cast<double>(events_) / 1e6,
-                  static_cast<unsigned long long>(failed_));
-    return text.data();
+    return format_text("{} seeds, {:.1f} simulated hours, {:.1f} million events, {} failed",
+                       seeds_,
+                       simulated_hours(),
+                       static_cast<double>(events_) / 1e6,
+                       failed_);
   }
 
   const Arguments& arguments_;
