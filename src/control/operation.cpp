@@ -27,7 +27,7 @@ std::string reason_to_wait(const ClusterView& view) {
   if (!placed.moves.empty()) return "moves under way: " + std::to_string(placed.moves.size());
   for (const std::string& each : placed.waiting) {
     const bool lasts =
-        std::ranges::count(placed.obstacles, each, &placement::Obstacle::sentence) > 0;
+        std::ranges::contains(placed.obstacles, each, &placement::Obstacle::sentence);
     if (!lasts) return each;
   }
   return {};

@@ -154,9 +154,9 @@ Operation::Outcome Operation::compare() {
   bool do_all_agree = true;
   for (const MemberReport& member : view_.groups.at(group()).newest.members) {
     if (member.is_witness) continue;
-    const bool agrees = std::ranges::count(compared->agreeing, member.id) > 0;
+    const bool agrees = std::ranges::contains(compared->agreeing, member.id);
     const char* otherwise =
-        std::ranges::count(compared->differing, member.id) > 0 ? "differs" : "missing";
+        std::ranges::contains(compared->differing, member.id) ? "differs" : "missing";
     table.rows.push_back(
         {view_.name_of(member.host), compared->index.value, agrees ? "agrees" : otherwise});
     do_all_agree = do_all_agree && agrees;

@@ -16,7 +16,7 @@ namespace {
 /// `last` is the survivor's last entry, or 0 if no single one can be named.
 std::string loss_by_recovery(const ClusterView& view, Index last) {
   return ". Acknowledged writes that this member has not received" +
-         (last == Index{0} ? "" : ", after entry " + std::to_string(last.value) + ",") +
+         (last == Index{0} ? "" : format_text(", after entry {},", last.value)) +
          " are lost. The other members " +
          (view.placement ? "set their old data aside when they return."
                          : "must never run with their old data again.");
@@ -27,8 +27,7 @@ std::string loss_by_recovery(const ClusterView& view, Index last) {
 Operation::Outcome Operation::snapshot() {
   if (auto found = find_replica(); !found) return std::move(found).error();
   const auto index = call<Index>([&](auto token) { node_->async_snapshot(std::move(token)); });
-  return index ? done({},
-                      "The snapshot covers the entries up to " + std::to_string(index->value) + ".")
+  return index ? done({}, format_text("The snapshot covers the entries up to {}.", index->value))
                : index.error();
 }
 

@@ -13,7 +13,7 @@ namespace raftkit::hub {
 namespace {
 
 bool has_group(const std::vector<GroupId>& groups, GroupId group) {
-  return std::find(groups.begin(), groups.end(), group) != groups.end();
+  return std::ranges::contains(groups, group);
 }
 
 }  // namespace

@@ -66,7 +66,7 @@ std::vector<PeerAddress> hosts_of(ClusterId cluster, const std::vector<FoundHost
   std::vector<PeerAddress> hosts;
   for (const FoundHost& each : found) {
     if (each.cluster == cluster &&
-        std::ranges::count(hosts, each.address.node, &PeerAddress::node) == 0)
+        !std::ranges::contains(hosts, each.address.node, &PeerAddress::node))
       hosts.push_back(each.address);
   }
   return hosts;
@@ -83,7 +83,7 @@ Result<std::optional<ClusterId>> Belonging::choose_cluster(const std::vector<Fou
                                                            const ServiceMark& own,
                                                            bool may_found) {
   const auto stage_of = [](const FoundHost& each) { return each.greeting.stage; };
-  const bool is_founded = std::ranges::count(answers, Greeting::Stage::founded, stage_of) > 0;
+  const bool is_founded = std::ranges::contains(answers, Greeting::Stage::founded, stage_of);
   if (may_found && !is_founded) return std::optional<ClusterId>();
   std::optional<ClusterId> chosen;
   bool has_backup = own.backup == 0;

@@ -223,9 +223,9 @@ class ClusterBackup {
                                ? write_group(manifest, group, cut->parts.at(group))
                                : repeat([&] { return write_group(manifest, group, {}); });
       if (!written)
-        return Error(written.error().code(),
-                     "the backup of group " + std::to_string(group.value) + ": " +
-                         written.error().message());
+        return Error(
+            written.error().code(),
+            format_text("the backup of group {}: {}", group.value, written.error().message()));
     }
     if (auto synced = disk_.sync_directory(directory_); !synced) return synced;
     const std::string text = manifest.text();
@@ -265,14 +265,13 @@ class ClusterBackup {
 std::string Manifest::text() const {
   std::string text = std::string(kManifestHead) + (removed.empty() ? "1\n" : "2\n");
   if (range)
-    text = std::string(kManifestHead) + "3\nrange " + std::to_string(range->first.value) + " " +
-           std::to_string(range->count) + "\n";
+    text = format_text("{}3\nrange {} {}\n", kManifestHead, range->first.value, range->count);
   if (range && taken)
-    text += "taken " + std::to_string(taken->unix_seconds) + " " + to_string(taken->cluster) + "\n";
+    text += format_text("taken {} {}\n", taken->unix_seconds, to_string(taken->cluster));
   for (const GroupId group : removed)
-    text += "removed " + std::to_string(group.value) + "\n";
+    text += format_text("removed {}\n", group.value);
   for (const auto& [group, hash] : hashes)
-    text += "group " + std::to_string(group.value) + " " + hash + "\n";
+    text += format_text("group {} {}\n", group.value, hash);
   return text + "end " + to_hex(crc32c(std::as_bytes(std::span(text)))) + "\n";
 }
 
@@ -308,7 +307,7 @@ Result<Manifest> Manifest::read(storage::Disk& disk, const std::string& path) {
 
 /// The hash in the name keeps a new backup from overwriting the previous one before it is complete.
 std::string Manifest::file_of(GroupId group) const {
-  return "/group-" + std::to_string(group.value) + "-" + hashes.at(group).substr(0, 16) + ".backup";
+  return format_text("/group-{}-{}.backup", group.value, hashes.at(group).substr(0, 16));
 }
 
 Result<void> Manifest::verify(storage::Disk& disk,

@@ -125,7 +125,7 @@ void Coordinator::log_news(const Plan& next) const {
             {{"host", planned_for_->name_of(host)}});
   }
   for (const std::string& reason : next.overview.waiting) {
-    if (std::ranges::count(plan_.overview.waiting, reason) == 0)
+    if (!std::ranges::contains(plan_.overview.waiting, reason))
       log.log(LogLevel::info, "placement_waits", "the placement waits", {{"reason", reason}});
   }
 }

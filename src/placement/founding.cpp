@@ -28,7 +28,7 @@ Greeting Founding::greeting() const {
 }
 
 bool Founding::is_due() const {
-  return std::ranges::count(site_.setup().founding_hosts, site_.id(), &Member::id) > 0 &&
+  return std::ranges::contains(site_.setup().founding_hosts, site_.id(), &Member::id) &&
          !site_.is_stored(kHostListGroup) && !site_.catalog().has_erased(kHostListGroup);
 }
 
@@ -37,7 +37,7 @@ bool Founding::is_list_elsewhere() const {
   const HostList& list = site_.list();
   if (site_.is_impostor()) return true;
   const auto listed = list.groups.find(kHostListGroup);
-  return listed != list.groups.end() && std::ranges::count(listed->second.hosts, site_.id()) == 0;
+  return listed != list.groups.end() && !std::ranges::contains(listed->second.hosts, site_.id());
 }
 
 void Founding::tick() {

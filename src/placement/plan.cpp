@@ -174,7 +174,7 @@ bool Planner::has_namesake(const ListedHost& absent) const {
 /// founder 2 were told to found the group again, it could elect an empty log with founder 3.
 bool Planner::is_among_founders(NodeId host) const {
   return std::ranges::any_of(list_.groups, [host](const auto& each) {
-    return std::ranges::count(each.second.founders, host, &Member::id) > 0;
+    return std::ranges::contains(each.second.founders, host, &Member::id);
   });
 }
 
@@ -293,7 +293,7 @@ void Planner::track(GroupId id, const Survey::Group& seen, const Hosts& voters) 
   if (id != kHostListGroup) ++plan_.overview.leaders[seen.leader];
   Group group{id, &seen, voters, {}, seen.led.is_joint || !seen.working.empty()};
   for (const auto& [host, work] : seen.working) {
-    if (work.kind == Order::Kind::move && std::ranges::count(voters, work.to) == 0)
+    if (work.kind == Order::Kind::move && !std::ranges::contains(voters, work.to))
       group.move = work;
   }
   for (const SeenMember& member : seen.led.members) {
@@ -351,7 +351,7 @@ void Planner::order_founding(GroupId id, const Survey::Group& seen) {
   const ListedGroup& group = list_.groups.at(id);
   for (const Member& founder : group.founders) {
     const NodeId host = founder.id;
-    if (std::ranges::count(group.hosts, host) > 0 && survey_.hosts.contains(host) &&
+    if (std::ranges::contains(group.hosts, host) && survey_.hosts.contains(host) &&
         survey_.hosts.at(host).report && !seen.stored_on.contains(host) &&
         !seen.working.contains(host))
       plan_.orders[host].push_back({Order::Kind::found, id});

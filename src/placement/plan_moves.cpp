@@ -109,7 +109,7 @@ void Planner::continue_move(Group& group) {
   const NodeId to = group.move->to;
   const bool is_failed = has_failed(*group.move);
   if (is_failed) plan_.failed_targets[group.id] = to;
-  if (std::ranges::count(group.seen->led.members, to, &SeenMember::host) == 0) return;
+  if (!std::ranges::contains(group.seen->led.members, to, &SeenMember::host)) return;
   const bool is_needless = from == NodeId{0} && group.voters.size() >= wanted(group.id);
   if (is_failed || is_needless || list_.hosts.at(to).is_retired)
     return order(group, Kind::remove, to);
@@ -174,7 +174,7 @@ void Planner::explain_lack_of_target(const Group& group, NodeId from) {
   }
   // The advice to add a host would be wrong if a spare host only has to erase its old replica.
   const auto has_old_replica = [&](NodeId host) {
-    return group.seen->stored_on.contains(host) && std::ranges::count(group.voters, host) == 0;
+    return group.seen->stored_on.contains(host) && !std::ranges::contains(group.voters, host);
   };
   if (std::ranges::any_of(targets_, has_old_replica))
     return wait(group.id, "an old replica has yet to be erased");
@@ -191,7 +191,7 @@ void Planner::relieve(NodeId host) {
     return say(host, " is low on disk space until it has erased the replicas that leave it");
   std::vector<Group*> own;
   for (Group& group : groups_) {
-    if (!group.is_busy && group.id != kHostListGroup && std::ranges::count(group.voters, host) > 0)
+    if (!group.is_busy && group.id != kHostListGroup && std::ranges::contains(group.voters, host))
       own.push_back(&group);
   }
   std::ranges::stable_sort(own, {}, [excess = room_.excess_of(host)](const Group* each) {
@@ -288,7 +288,7 @@ bool Planner::even_out_one(Hosts& takers) {
     std::optional<std::pair<Group*, NodeId>> chosen;
     for (Group& group : groups_) {
       if (group.is_busy || !group.is_whole || group.id == kHostListGroup ||
-          std::ranges::count(group.voters, to) > 0)
+          std::ranges::contains(group.voters, to))
         continue;
       if (!room_.fits(group.id, to, Room::Purpose::other)) {
         lacks_room = true;

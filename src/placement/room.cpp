@@ -23,7 +23,7 @@ Room::Room(const Survey& survey) : survey_(survey) {
   for (const auto& [id, group] : survey.groups) {
     if (group.leader == NodeId{0} || group.led.history.value_or(History()).era > 0) continue;
     for (const NodeId host : group.stored_on) {
-      if (std::ranges::count(group.led.members, host, &SeenMember::host) == 0)
+      if (!std::ranges::contains(group.led.members, host, &SeenMember::host))
         count_departure(id, host);
     }
   }

@@ -225,7 +225,7 @@ void Site::connect() {
       urls.try_emplace(host, listed.member.peer_urls);
   }
   for (const auto& [host, member] : list_->former_founders) {
-    if (std::ranges::count(list_->departed, host) == 0) urls.try_emplace(host, member.peer_urls);
+    if (!std::ranges::contains(list_->departed, host)) urls.try_emplace(host, member.peer_urls);
   }
   if (urls.empty()) {
     for (const Member& founder : setup_.founding_hosts)
@@ -237,7 +237,7 @@ void Site::connect() {
   });
   for (const PeerAddress& each : contacts_) {
     for (const std::string& url : each.peer_urls) {
-      if (std::ranges::count(urls[each.node], url) == 0) urls[each.node].push_back(url);
+      if (!std::ranges::contains(urls[each.node], url)) urls[each.node].push_back(url);
     }
   }
   urls.erase(id());

@@ -109,7 +109,7 @@ bool StateStreams::is_left(Stream& stream) const {
   const auto has_moved = [&] {
     const auto listed = site_.list().groups.find(stream.group);
     return listed != site_.list().groups.end() &&
-           std::ranges::count(listed->second.hosts, site_.id()) == 0;
+           !std::ranges::contains(listed->second.hosts, site_.id());
   };
   if (stream.cut && (runs || has_moved())) stream.used_at = site_.now();
   return site_.now() >= stream.used_at + (runs ? 60 : 10) * site_.timeout_ticks();

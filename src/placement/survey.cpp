@@ -127,7 +127,7 @@ void Survey::note_troubles(std::uint64_t before, const Rules& rules) {
     const auto& members = group->second.led.members;
     return !members.empty() &&
            (now >= each.second.seen_at + recovery_ticks ||
-            (std::ranges::count(members, each.first.second, &SeenMember::host) == 0 &&
+            (!std::ranges::contains(members, each.first.second, &SeenMember::host) &&
              !moves.contains(each.first)));
   });
 }

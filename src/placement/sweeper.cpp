@@ -8,7 +8,7 @@ namespace raftkit::placement {
 
 /// While the new history is down, the old replica may be needed for another recovery.
 bool has_successor(const ListedGroup& group, NodeId self, const std::set<NodeId>& reporting) {
-  return std::ranges::count(group.hosts, self) == 0 &&
+  return !std::ranges::contains(group.hosts, self) &&
          std::ranges::any_of(group.hosts, [&](NodeId host) { return reporting.contains(host); });
 }
 

@@ -9,9 +9,9 @@ namespace raftkit::placement {
 NodeId Way::choose(const Sight& sight) {
   std::vector<NodeId> hosts{sight.local_leader, leader_};
   hosts.append_range(sight.voters);
-  std::erase_if(hosts, [&](NodeId host) { return std::ranges::count(sight.reachable, host) == 0; });
+  std::erase_if(hosts, [&](NodeId host) { return !std::ranges::contains(sight.reachable, host); });
   std::vector<NodeId> others = sight.reachable;
-  std::erase_if(others, [&](NodeId host) { return std::ranges::count(hosts, host) > 0; });
+  std::erase_if(others, [&](NodeId host) { return std::ranges::contains(hosts, host); });
   if (sight.is_local_current || sight.local_leader == sight.self)
     hosts.insert(hosts.begin(), sight.self);
   if (!others.empty() && (rounds_ > 0 || hosts.empty()))
@@ -19,7 +19,7 @@ NodeId Way::choose(const Sight& sight) {
   if (hosts.empty()) return sight.self;
 
   const auto next = std::ranges::find_if(
-      hosts, [this](NodeId host) { return std::ranges::count(refusers_, host) == 0; });
+      hosts, [this](NodeId host) { return !std::ranges::contains(refusers_, host); });
   if (next != hosts.end()) return *next;
   refusers_.clear();
   ++rounds_;
@@ -35,7 +35,7 @@ void Way::learn(NodeId host, const Outcome& outcome) {
     return;
   }
   if (outcome.leader != NodeId{0}) leader_ = outcome.leader;
-  if (std::ranges::count(refusers_, host) == 0) refusers_.push_back(host);
+  if (!std::ranges::contains(refusers_, host)) refusers_.push_back(host);
 }
 
 }  // namespace raftkit::placement

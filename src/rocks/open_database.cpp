@@ -41,7 +41,7 @@ Result<void> open_rocksdb(const Settings& settings,
   [[maybe_unused]] static const int registered = std::atexit([] { is_process_ending() = true; });
   // RocksDB says so whenever only its first attempt to open the file CURRENT has failed.
   if (!settings.database.use_direct_reads &&
-      status.ToString().find("Direct I/O is not supported") != std::string::npos)
+      status.ToString().contains("Direct I/O is not supported"))
     return as_shortage(Error(Errc::io_error, "RocksDB could not open " + directory + "/CURRENT"));
   return result_of(status);
 } catch (const std::system_error& failure) {

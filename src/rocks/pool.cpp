@@ -125,7 +125,7 @@ void Pool::add(Memtables& member) {
 }
 
 void Pool::schedule(Memtables& member) {
-  if (std::ranges::count(due_, &member) == 0) due_.push_back(&member);
+  if (!std::ranges::contains(due_, &member)) due_.push_back(&member);
   has_work_.notify_one();
 }
 

@@ -287,7 +287,7 @@ Result<void> result_of(const rocksdb::Status& status) {
     return Error(Errc::state_machine_failed, message + " (the merge operator must not fail)");
   // RocksDB may wrap it into any other error.
   if (base::lacks_descriptor(message)) return Error(Errc::out_of_space, message);
-  const bool is_read = call.starts_with("While ") && call.find("read") != std::string_view::npos;
+  const bool is_read = call.starts_with("While ") && call.contains("read");
   if (status.IsCorruption() || status.IsPathNotFound() || (is_read && ends_with(EIO)))
     return Error(Errc::damaged, message);
   if (status.IsNoSpace() || ends_with(ENOSPC) || ends_with(EDQUOT))
@@ -316,7 +316,7 @@ Result<Settings> Settings::make(const RocksDbOptions& options,
   if (given.write_buffer_manager != nullptr && given.write_buffer_manager->enabled())
     settings.manager.swap(settings.database.write_buffer_manager);
   for (const Family& family : options.families) {
-    if (std::ranges::count(settings.families, family.name, &Family::name) > 0)
+    if (std::ranges::contains(settings.families, family.name, &Family::name))
       return Error(Errc::invalid_option,
                    "RocksDbOptions::families: the name \"" + family.name + "\" is taken");
     settings.families.push_back(family);
@@ -368,7 +368,7 @@ Result<void> Settings::add_stored_families(const std::string& directory) {
   if (!listed && (!database.create_if_missing || listed.error() == Errc::out_of_space))
     return listed;
   for (const std::string& name : stored) {
-    if (std::ranges::count(families, name, &Family::name) > 0) continue;
+    if (std::ranges::contains(families, name, &Family::name)) continue;
     rocksdb::ColumnFamilyOptions family = families.front().options;
     family.compaction_filter = nullptr;
     family.compaction_filter_factory = nullptr;

@@ -113,7 +113,7 @@ std::vector<SimFault> draw_kinds(base::Random& random, const SimulationOptions& 
   while (kinds.size() < count || certain < 3) {
     const auto kind =
         static_cast<SimFault>(random.below(static_cast<std::uint32_t>(SimFault::switch_release)));
-    if (std::ranges::count(kinds, kind) > 0 || !FaultKind::of(kind).fits(options)) continue;
+    if (std::ranges::contains(kinds, kind) || !FaultKind::of(kind).fits(options)) continue;
     kinds.push_back(kind);
     if (FaultKind::of(kind).is_certain) ++certain;
   }

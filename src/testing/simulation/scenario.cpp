@@ -8,6 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "raftkit/detail/text.hpp"
+
 #include "testing/simulation/faults/fault_kinds.hpp"
 
 namespace raftkit::testing {
@@ -178,8 +180,8 @@ class Reader {
 
   Result<void> once(const std::string& word, std::size_t& line) const {
     if (line != 0)
-      return refuse("'" + word + "' was given in line " + std::to_string(line) +
-                    " already; remove one of the two");
+      return refuse(
+          format_text("'{}' was given in line {} already; remove one of the two", word, line));
     line = number_;
     return {};
   }
@@ -212,11 +214,10 @@ void SimScenario::apply_to(SimulationOptions& options) const {
 
 std::optional<std::string> SimScenario::unmet(const SimulationReport& report) const {
   if (expected_faults && report.faults != *expected_faults)
-    return "expected " + std::to_string(*expected_faults) + " faults to take effect, got " +
-           std::to_string(report.faults);
+    return format_text(
+        "expected {} faults to take effect, got {}", *expected_faults, report.faults);
   if (least_term && report.terms < *least_term)
-    return "expected term " + std::to_string(*least_term) + " or a later one, got " +
-           std::to_string(report.terms);
+    return format_text("expected term {} or a later one, got {}", *least_term, report.terms);
   return std::nullopt;
 }
 

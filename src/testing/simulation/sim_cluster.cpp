@@ -46,7 +46,7 @@ void SimCluster::run() {
 // --- the beginning
 
 void SimCluster::begin(const SimFaultPlan& plan) {
-  if (std::ranges::count(plan, SimFault::replay, &SimFaultStep::fault) > 0)
+  if (std::ranges::contains(plan, SimFault::replay, &SimFaultStep::fault))
     world_.network.keep_what_is_sent();
   if (options_.placed) world_.placement = &placement_.emplace(world_);
   const std::size_t busy_groups = world_.client_groups() - (world_.client_groups() + 1) / 4;

@@ -21,7 +21,7 @@ bool is_for_leader(const SimFaultStep& step) {
                                  F::hung_leader,
                                  F::deafen_leader,
                                  F::transfer};
-  return std::ranges::count(always, step.fault) > 0 ||
+  return std::ranges::contains(always, step.fault) ||
          (step.fault == F::crawling_disk && step.b % 2 == 0);
 }
 

@@ -174,8 +174,7 @@ void SimMarks::happened(NodeId id, const Event& event) {
   } else if (const auto* aborted = std::get_if<event::TransferAborted>(&event)) {
     hit("transfer aborted", aborted->reason);
   } else if (const auto* refused = std::get_if<event::MembershipChangeRefused>(&event)) {
-    if (refused->reason.find("witness") != std::string::npos)
-      return hit("witness: invalid change refused");
+    if (refused->reason.contains("witness")) return hit("witness: invalid change refused");
     hit("membership: change refused", refused->reason);
   }
 }

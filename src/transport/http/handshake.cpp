@@ -80,15 +80,16 @@ class HeaderReader {
 };
 
 std::string text_of(VersionRange versions) {
-  return std::to_string(versions.min) + "-" + std::to_string(versions.max);
+  return format_text("{}-{}", versions.min, versions.max);
 }
 
 Result<std::vector<std::string>> read_urls(const HttpRequest& request, const char* header) {
   auto urls = split(request.headers.find(header));
   if (!fit_a_handshake(urls)) {
-    return Error(Errc::malformed,
-                 std::string(header) + ": more than " + std::to_string(kMaxUrls) +
-                     " URLs, or one of more than " + std::to_string(kMaxUrlBytes) + " bytes");
+    return Error(
+        Errc::malformed,
+        format_text(
+            "{}: more than {} URLs, or one of more than {} bytes", header, kMaxUrls, kMaxUrlBytes));
   }
   return urls;
 }

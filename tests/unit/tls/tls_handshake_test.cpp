@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <optional>
 #include <thread>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <utility>  // Boost 1.74 needs it before Asio
 
 #include <boost/asio/bind_executor.hpp>
 #include <boost/asio/io_context.hpp>
