@@ -22,7 +22,6 @@ struct CutOrders::Attempt {
   std::set<GroupId> missing = groups;  // that no host has held yet, and later confirmed
   std::shared_ptr<ClusterCut> cut = std::make_shared<ClusterCut>();
   bool is_holding = true;
-  std::string hint = {};
 };
 
 /// This host comes last, because it answers inside the call.
@@ -38,16 +37,14 @@ void CutOrders::order(std::set<GroupId> groups, Done done) {
                          runtime::Topic::cut,
                          base::encode_record(CutRequest{attempt->id}),
                          site_.timeout_ticks(),
-                         [this, attempt, host](const Result<Bytes>& reply) {
-                           on_held(attempt, host, base::decode_record<ClusterCut>(reply));
+                         [this, attempt](const Result<Bytes>& reply) {
+                           on_held(attempt, base::decode_record<ClusterCut>(reply));
                          });
   }
 }
 
-void CutOrders::on_held(const AttemptPtr& attempt, NodeId host, const Result<ClusterCut>& held) {
+void CutOrders::on_held(const AttemptPtr& attempt, const Result<ClusterCut>& held) {
   if (!attempt->is_holding) return;
-  if (!held && held.error() == Errc::not_supported)
-    attempt->hint = ", and host " + to_string(host) + " runs a release before 0.8.0";
   for (const auto& [group, part] : parts_of(held)) {
     if (!attempt->groups.contains(group) || site_.list().history_of(group).supersedes(part.history))
       continue;
@@ -57,8 +54,7 @@ void CutOrders::on_held(const AttemptPtr& attempt, NodeId host, const Result<Clu
   }
   attempt->is_holding = !attempt->missing.empty() && --attempt->unanswered > 0;
   if (attempt->is_holding) return;
-  attempt->missing.empty() ? confirm(attempt)
-                           : fail(*attempt, "has no leader that has answered" + attempt->hint);
+  attempt->missing.empty() ? confirm(attempt) : fail(*attempt, "has no leader that has answered");
 }
 
 void CutOrders::confirm(const AttemptPtr& attempt) {

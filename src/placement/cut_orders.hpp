@@ -28,7 +28,7 @@ class CutOrders {
     std::vector<NodeId> hosts;
   };
 
-  void on_held(const AttemptPtr& attempt, NodeId host, const Result<ClusterCut>& held);
+  void on_held(const AttemptPtr& attempt, const Result<ClusterCut>& held);
   void confirm(const AttemptPtr& attempt);
   void on_confirmed(const AttemptPtr& attempt, const Result<ClusterCut>& confirmed);
   void fail(Attempt& attempt, const std::string& why);

@@ -203,10 +203,10 @@ struct GroupCall {
   GroupId group;
   Bytes payload;
   History history = {};     ///< in the caller's list, which may be newer than the receiver's
-  std::uint8_t unused = 0;  ///< Release 0.7.0 asks for a prompt replica with 1.
+  std::uint8_t unused = 0;  ///< It keeps the numbers of the later fields.
   std::uint64_t patience_milliseconds = 0;  ///< for which the caller would repeat a proposal
 
-  static auto fields(auto& self) {  // Release 0.7.0 reads a sixth field.
+  static auto fields(auto& self) {  // Never reuse the number 6.
     return std::tie(
         self.group, self.payload, self.history, self.unused, self.patience_milliseconds);
   }
@@ -219,7 +219,7 @@ struct Outcome {
   NodeId leader = {};     ///< the host that should be asked next time
   bool is_final = false;  ///< The error is the application's, so every replica would give it.
 
-  static auto fields(auto& self) {  // Release 0.7.0 reads a sixth field.
+  static auto fields(auto& self) {  // Never reuse the number 6.
     return std::tie(self.error, self.result, self.index, self.leader, self.is_final);
   }
 };

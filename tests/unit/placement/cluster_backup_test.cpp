@@ -35,12 +35,12 @@ TEST_CASE_METHOD(Cutting, "Only a torn backup has a command that follows the fir
   CHECK(saved() == (may_be_torn ? "1 2 " : "1 1 "));
 }
 
-TEST_CASE_METHOD(Cutting, "A backup beside an older leader fails, and names the way out") {
-  runtime::Engine& older = host(0).manager().engine();
-  older.host_requests().serve(runtime::Topic::cut,
-                              [](NodeId, const Bytes&, auto reply) { reply(Errc::not_supported); });
+TEST_CASE_METHOD(Cutting, "A backup that a leader refuses fails, and names the way out") {
+  runtime::Engine& leader = host(0).manager().engine();
+  leader.host_requests().serve(
+      runtime::Topic::cut, [](NodeId, const Bytes&, auto reply) { reply(Errc::not_supported); });
 
-  CHECK_THAT(message_of(back_up()), Contains("--torn") && Contains("before 0.8.0"));
+  CHECK_THAT(message_of(back_up()), Contains("--torn"));
 
   must(back_up({.may_be_torn = true}));
   CHECK(saved() == "1 1 ");
