@@ -109,6 +109,13 @@ class [[nodiscard]] Error {
   Error(error_code code) : code_(code) {}  // NOLINT(google-explicit-constructor): as error_code
   Error(Errc code, std::string detail) : code_(make_error_code(code)), detail_(std::move(detail)) {}
   Error(error_code code, std::string detail) : code_(code), detail_(std::move(detail)) {}
+  // Inline, these three would be in every move of a Result, and GCC would then warn that the value
+  // may be uninitialized.
+  Error(const Error& other);
+  Error(Error&& other) noexcept;
+  ~Error();
+  Error& operator=(const Error& other) = default;
+  Error& operator=(Error&& other) noexcept = default;
 
   [[nodiscard]] error_code code() const { return code_; }
   [[nodiscard]] const std::string& detail() const { return detail_; }

@@ -79,6 +79,10 @@ error_code make_error_code(Errc code) noexcept {
   return {static_cast<int>(code), error_category()};
 }
 
+Error::Error(const Error& other) = default;
+Error::Error(Error&& other) noexcept = default;
+Error::~Error() = default;
+
 void detail::throw_missing_value(const Error& error) {
   throw std::bad_expected_access(error);
 }

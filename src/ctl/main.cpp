@@ -181,7 +181,7 @@ int main(int argc, char** argv) try {
   const std::vector<std::string> words(std::next(argv, argc > 0 ? 1 : 0), std::next(argv, argc));
   const auto given = raftkit::ctl::parse_arguments(words);
   if (!given) {
-    if (std::ranges::count(words, "--json") + std::ranges::contains(words, "--json=true"))
+    if (std::ranges::contains(words, "--json") || std::ranges::contains(words, "--json=true"))
       std::cout << R"({"error":)" << raftkit::base::json_string(given.error().message()) << "}\n";
     std::cerr << "raftkit-ctl: " << given.error().message() << "; see raftkit-ctl --help\n";
     return raftkit::ctl::wrong_usage;
