@@ -33,12 +33,12 @@ if(RAFTKIT_INSTALL AND raftkit_library_type STREQUAL "SHARED" AND NOT DEFINED CM
   set(CMAKE_INSTALL_RPATH $ORIGIN $ORIGIN/${bin_to_lib})
 endif()
 
-# No stable Debian has the libstdc++ and libgcc of GCC 16, so each program contains them. Their symbols must stay visible: the
-# system's C++ libraries then use the same copy, and exceptions can pass through them. Shared libraries of raftkit need the
-# shared ones anyway, and so do the sanitizers.
+# No stable Debian has the libstdc++ and libgcc of GCC 16, so each program contains them. The system's C++ libraries must use
+# the same copy, or locales and exceptions crash. Only GNU ld exports enough for that without -rdynamic. Shared libraries of
+# raftkit need the shared runtime anyway, and so do the sanitizers.
 set(raftkit_runtime_options)
 if(raftkit_library_type STREQUAL "STATIC" AND NOT RAFTKIT_SANITIZE AND NOT RAFTKIT_FUZZ)
-  set(raftkit_runtime_options -static-libstdc++ -static-libgcc)
+  set(raftkit_runtime_options -static-libstdc++ -static-libgcc -rdynamic)
 endif()
 
 add_library(raftkit_warnings INTERFACE)

@@ -28,7 +28,7 @@ if ! ls "${programs[@]}" >/dev/null 2>&1; then
     fi
   fi
   options=(-DRAFTKIT_BUILD_TESTS=OFF -DRAFTKIT_WARNINGS_AS_ERRORS=OFF "-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-Og -DNDEBUG"
-    "-DCMAKE_EXE_LINKER_FLAGS=-static-libstdc++ -static-libgcc")
+    "-DCMAKE_EXE_LINKER_FLAGS=-static-libstdc++ -static-libgcc -rdynamic")
   if ! (cd "$folder" && cmake --preset release "${options[@]}" &&
     cmake --build --preset release --target "$@" --parallel "$(nproc)") >"$folder/build.log" 2>&1; then
     tail -n 30 "$folder/build.log" >&2

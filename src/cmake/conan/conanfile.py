@@ -90,4 +90,4 @@ class Raftkit(ConanFile):
         self.cpp_info.libs = [f"raftkit_{layer}" for layer in LAYERS if f"raftkit_{layer}" in built]
         self.cpp_info.system_libs = ["pthread"]
         if not self.options.shared:
-            self.cpp_info.exelinkflags = ["-static-libstdc++", "-static-libgcc"]
+            self.cpp_info.exelinkflags = ["-static-libstdc++", "-static-libgcc", "-rdynamic"]
