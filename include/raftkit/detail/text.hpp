@@ -19,6 +19,9 @@ namespace detail {
 template <class... Arguments>
 [[nodiscard]] std::string format_text(std::format_string<const Arguments&...> pattern,
                                       const Arguments&... arguments) {
+  static_assert(
+      (... && (!std::ranges::range<Arguments> || std::convertible_to<Arguments, std::string_view>)),
+      "a range, such as Boost's string_view, would be formatted as a list: convert it first");
   return detail::vformat_text(pattern.get(), std::make_format_args(arguments...));
 }
 

@@ -158,7 +158,7 @@ std::string to_text(const HttpRequest& request) {
 
 std::string to_text(const HttpResponse& response) {
   const bool upgrades = response.status == 101;
-  const auto reason = http::obsolete_reason(http::int_to_status(response.status));
+  const std::string reason(http::obsolete_reason(http::int_to_status(response.status)));
   std::string text = format_text("HTTP/1.1 {} {}\r\n", response.status, reason);
   append_headers(text, response.headers);
   if (!upgrades) {
