@@ -125,7 +125,11 @@ class [[nodiscard]] Error {
   friend bool operator==(const Error& error, Errc code) {
     return error.code_ == make_error_code(code);
   }
-  friend bool operator==(const Error& one, const Error& other) { return one.code_ == other.code_; }
+  /// Compares the codes, unless the program has an operator of its own.
+  template <std::same_as<Error> Same>
+  friend bool operator==(const Same& one, const Same& other) {
+    return one.code() == other.code();
+  }
 
  private:
   error_code code_;

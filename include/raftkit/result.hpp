@@ -35,9 +35,11 @@ void is_expected(const std::unexpected<E>&);
 
 /// Such a type can report a failure, so it must not turn into a value.
 template <class U>
-concept Outcome = std::same_as<U, Error> || std::same_as<U, Errc> || std::same_as<U, error_code> ||
-                  std::same_as<U, std::error_code> ||
-                  requires(const U& outcome) { detail::is_expected(outcome); };
+concept Outcome =
+    std::same_as<U, Error> || std::same_as<U, error_code> || std::same_as<U, std::error_code> ||
+    std::is_error_code_enum_v<U> || boost::system::is_error_code_enum<U>::value ||
+    boost::system::is_error_condition_enum<U>::value ||
+    requires(const U& outcome) { detail::is_expected(outcome); };
 
 /// An `operator bool` says whether something has succeeded or exists, which is no value either.
 template <class U, class T>
@@ -107,6 +109,13 @@ class [[nodiscard]] Result : public std::expected<T, Error> {
   [[nodiscard]] auto transform(this Self&& self, Function&& function) {
     auto made = std::forward<Self>(self).Base::transform(std::forward<Function>(function));
     return Result<typename decltype(made)::value_type>(std::move(made));
+  }
+  /// Does what `std::expected::transform_error` does, and returns a Result if that makes an Error.
+  template <class Self, class Function>
+  [[nodiscard]] auto transform_error(this Self&& self, Function&& function) {
+    auto made = std::forward<Self>(self).Base::transform_error(std::forward<Function>(function));
+    using Made = decltype(made);
+    return std::conditional_t<std::is_same_v<Made, Base>, Result, Made>(std::move(made));
   }
 
  private:

@@ -1,6 +1,5 @@
 #include "raftkit/result.hpp"
 
-#include <any>
 #include <expected>
 #include <memory>
 #include <optional>
@@ -17,11 +16,22 @@ namespace raftkit::result_test {
 
 namespace {
 
-using Thrown = std::bad_expected_access<Error>;
+struct Anything {
+  Anything(const auto& /*given*/) {}  // NOLINT(google-explicit-constructor): as std::any
+};
 
 Result<int> half(int number) {
   if (number % 2 != 0) return Error(Errc::invalid_argument, "odd");
   return number / 2;
+}
+
+bool throws(const auto& access) {
+  try {
+    static_cast<void>(access());
+  } catch (const std::bad_expected_access<Error>&) {
+    return true;
+  }
+  return false;
 }
 
 template <class Value>
@@ -31,6 +41,7 @@ constexpr bool kTakesNoOutcome =
     !std::is_constructible_v<Result<Value>, std::expected<bool, int>> &&
     !std::is_constructible_v<Result<Value>, std::unexpected<int>> &&
     !std::is_convertible_v<error_code, Result<Value>> &&
+    !std::is_convertible_v<boost::system::errc::errc_t, Result<Value>> &&
     !std::is_constructible_v<Result<Value>, std::error_code>;
 
 }  // namespace
@@ -38,7 +49,7 @@ constexpr bool kTakesNoOutcome =
 TEST_CASE("The compiler refuses to take the outcome of a step for a value", "[base]") {
   STATIC_REQUIRE(kTakesNoOutcome<bool>);
   STATIC_REQUIRE(kTakesNoOutcome<std::optional<bool>>);
-  STATIC_REQUIRE(kTakesNoOutcome<std::any>);
+  STATIC_REQUIRE(kTakesNoOutcome<Anything>);
   STATIC_REQUIRE(!std::is_constructible_v<Result<bool>, Result<std::string>>);
   STATIC_REQUIRE(!std::is_constructible_v<Result<bool>, std::optional<Error>>);
   STATIC_REQUIRE(!std::is_constructible_v<std::expected<bool, Error>, Result<void>>);
@@ -52,9 +63,9 @@ TEST_CASE("A failure stays one when it converts to a type that accepts anything"
 
   CHECK(Result<bool>(failed).error() == Errc::invalid_argument);
   CHECK(Result<std::optional<bool>>(failed).error() == Errc::invalid_argument);
-  CHECK(Result<std::any>(failed).error() == Errc::invalid_argument);
-  CHECK(Result<std::any>(Errc::stopped).error() == Errc::stopped);
-  CHECK(std::any_cast<int>(*Result<std::any>(half(4))) == 2);
+  CHECK(Result<Anything>(failed).error() == Errc::invalid_argument);
+  CHECK(Result<Anything>(Errc::stopped).error() == Errc::stopped);
+  CHECK(Result<Anything>(half(4)).has_value());
 }
 
 TEST_CASE("A Result can be the value of another one", "[base]") {
@@ -91,6 +102,7 @@ TEST_CASE("Functions that return a Result can be chained", "[base]") {
   CHECK(**half(8).transform(half) == 2);
   CHECK(*Result<void>().and_then([] { return half(2); }) == 1);
   CHECK(half(2).transform([](int /*number*/) {}).has_value());
+  CHECK(half(1).transform_error(&Error::message).error() == "odd");
   CHECK(half(1).value_or(7) == 7);
 }
 
@@ -105,12 +117,13 @@ TEST_CASE("Results are equal if their values or their codes are", "[base]") {
 TEST_CASE("Reading the part that a Result lacks throws", "[base]") {
   const Result<std::string> failed = Errc::not_found;
 
-  CHECK_THROWS_AS(failed.value(), Thrown);
-  CHECK_THROWS_AS(*failed, Thrown);
-  CHECK_THROWS_AS(failed->size(), Thrown);
-  CHECK_THROWS_AS(half(2).error(), Thrown);
-  CHECK_THROWS_AS(*half(1).transform([](int number) { return number; }), Thrown);
-  CHECK_THROWS_AS(Result<void>(Errc::stopped).value(), Thrown);
+  CHECK(throws([&] { return failed.value(); }));
+  CHECK(throws([&] { return *failed; }));
+  CHECK(throws([&] { return failed->size(); }));
+  CHECK(throws([&] { return half(2).error(); }));
+  CHECK(throws([&] { return *half(1).transform([](int number) { return number; }); }));
+  CHECK(throws([&] { return *half(1).transform_error([](Error error) { return error; }); }));
+  CHECK(throws([&] { return Result<void>(Errc::stopped).value(); }));
 }
 
 TEST_CASE("A successful Result of nothing has an error whose code is 0", "[base]") {
