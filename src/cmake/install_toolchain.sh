@@ -21,6 +21,9 @@ create() {
 create gcc "$machine-conda-linux-gnu-g++" "gxx_impl_$platform=16"
 create cmake cmake cmake=4.4
 
+# The compiler makes each program search its directory for libraries, also on other hosts. One with its own runtime need not.
+sed --in-place 's/%{!static:\(-rpath [^}]*\)}/%{!static:%{!static-libgcc:\1}}/' "$directory"/gcc/lib/gcc/*/*/specs
+
 # conda-forge's compiler would use a C library of its own, and does not know Debian's directories for each architecture.
 mkdir -p "$directory/bin"
 for name in c++ g++ cc gcc; do

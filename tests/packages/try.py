@@ -152,7 +152,6 @@ def fetch_debian(packages):
              "--customize-hook=rm -r $1/new", SUITE, CACHE / "tree", sources], stdout=log, stderr=log, check=False)
     if made.returncode != 0:
         sys.exit(f"that failed, see {CACHE}/log")
-    # The search path that this compiler writes into programs leads nowhere on the host.
     subprocess.run([ROOT / "src/cmake/install_toolchain.sh", CACHE / "tree/opt/toolchain"], check=True)
     stamp.write_text(key)
 

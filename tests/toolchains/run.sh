@@ -45,7 +45,7 @@ install_debian() {
   rm -rf --one-file-system "$tree"
   mmdebstrap --quiet --variant=apt "${@:3}" "$2" "$tree"
   echo '127.0.0.1 localhost' >"$tree/etc/hosts" # An installer or a container engine would write it.
-  src/cmake/install_toolchain.sh "$tree/opt/toolchain" # Seen from inside it has moved, so no program finds its libraries.
+  src/cmake/install_toolchain.sh "$tree/opt/toolchain"
   mkdir -p "$tree/root/.cache" "$home/$1/ccache"
   mv "$home/$1/ccache" "$tree/root/.cache/ccache"
 }
