@@ -124,7 +124,7 @@ Result<std::string> weigh(const ClusterView& view,
   for (const NodeId host : left.working)
     working.push_back(view.name_of(host));
   std::ranges::sort(working);
-  const std::string facts =
+  std::string facts =
       "Voters afterwards: " + std::to_string(left.voters) +
       ". Of those, these work: " + (working.empty() ? "none" : config::join(working)) +
       ". Healthy copies of the newest data: " + std::to_string(left.copies) + ".";

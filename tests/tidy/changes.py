@@ -5,6 +5,8 @@ import re
 import subprocess
 
 RECENT_COMMITS = 60
+# The commits up to this one have changed too many files for each run to look at. All of those files were linted once.
+LAST_SWEEP = "dfd388f6"
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)
 
 
@@ -14,7 +16,10 @@ def git(root: pathlib.Path, *arguments: str) -> subprocess.CompletedProcess[str]
 
 def changed_files(root: pathlib.Path) -> set[pathlib.Path] | None:
     """The files that the recent commits or the working tree have changed; None if the history is shorter."""
-    differing = git(root, "diff", "--name-only", "--relative", f"HEAD~{RECENT_COMMITS}", "--")
+    oldest = f"HEAD~{RECENT_COMMITS}"
+    if git(root, "merge-base", "--is-ancestor", oldest, LAST_SWEEP).returncode == 0:
+        oldest = LAST_SWEEP
+    differing = git(root, "diff", "--name-only", "--relative", oldest, "--")
     if differing.returncode != 0:
         return None
     untracked = git(root, "ls-files", "--others", "--exclude-standard")

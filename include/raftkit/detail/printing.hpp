@@ -54,6 +54,7 @@ using detail::operator<<;
 
 }  // namespace raftkit
 
+// NOLINTBEGIN(bugprone-std-namespace-modification,cert-dcl58-cpp): these are raftkit's own types
 template <raftkit::detail::Printable Value>
 struct std::formatter<Value> : std::formatter<std::string_view> {
   auto format(const Value& value, auto& context) const {
@@ -61,3 +62,4 @@ struct std::formatter<Value> : std::formatter<std::string_view> {
                                                     context);
   }
 };
+// NOLINTEND(bugprone-std-namespace-modification,cert-dcl58-cpp)

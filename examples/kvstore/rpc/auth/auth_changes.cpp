@@ -90,7 +90,7 @@ template <class Unary, class Then>
 void with_password_hash(const ServiceContext& context,
                         PasswordWorker& worker,
                         const std::shared_ptr<Unary>& call,
-                        Then then) {
+                        const Then& then) {
   std::optional<std::string> given;
   if (call->request.password().empty() && !call->request.hashedpassword().empty()) {
     given = auth::decode_password_hash(call->request.hashedpassword());
@@ -178,7 +178,7 @@ class ChangeMethods {
       : methods_(methods), context_(context) {}
 
   template <class Unary, class Serve>
-  void add(const std::string& name, Serve serve) {
+  void add(const std::string& name, const Serve& serve) {
     methods_.add("/etcdserverpb.Auth/" + name,
                  Rule::root,
                  unary<typename Unary::Request, typename Unary::Response>(
