@@ -67,8 +67,8 @@ Unmet unconverged(SimWorld& world, const SimOperator& its_operator) {
 
 // --- budgets
 
-/// Returns whether a voter outranks the leader, which either avoids it for some minutes or does
-/// not.
+/// Returns whether the best-ranked voter is a follower, which the leader either avoids for some
+/// minutes or does not. Only that voter claims the leadership, so the others wait with it.
 bool has_claimant(const SimWorld& world, const SimGroup& group, bool is_avoided) {
   const HostOptions& host = world.settings.host;
   const SimReplica* leader = group.settled_leader();
@@ -76,12 +76,13 @@ bool has_claimant(const SimWorld& world, const SimGroup& group, bool is_avoided)
   const auto rank = [&](const SimReplica* each) {
     return (host.rank ? host.rank : hub::default_rank)(group.id, each->host().id());
   };
-  const auto is_better = [&](const SimReplica* each) {
-    return group.membership().is_voter(each->id()) && !each->is_witness() &&
-           rank(each) > rank(leader) &&
-           leader->driver().handover().avoids(each->id()) == is_avoided;
-  };
-  return std::ranges::any_of(group.members(), is_better);
+  const SimReplica* best = leader;
+  for (const SimReplica* each : group.members()) {
+    const bool may_lead =
+        each->is_up() && group.membership().is_voter(each->id()) && !each->is_witness();
+    if (may_lead && rank(each) > rank(best)) best = each;
+  }
+  return best != leader && leader->driver().handover().avoids(best->id()) == is_avoided;
 }
 
 Unmet unrested(SimWorld& world, const SimGroup& group) {
