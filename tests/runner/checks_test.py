@@ -11,7 +11,8 @@ from run_test import HERE
 
 ROOT = HERE.parents[1]
 STAND_IN = '#!/bin/sh\necho "output of $*"\ncase "$*" in *"$FAILING"*) exit 1 ;; esac\n'
-PACKAGES = 'build_packages=() kvstore_packages=() quick_test_packages=()\nensure_packages() { :; }\nfail() { echo "$1"; exit 1; }\n'
+PACKAGES = ('build_packages=() kvstore_packages=() quick_test_packages=()\n'
+            'ensure_packages() { :; }\nrequire_toolchain() { :; }\nfail() { echo "$1"; exit 1; }\n')
 STEPS = ["default", "simulations", "asan", "tsan", "faults", "upgrade", "packages"]
 
 
