@@ -78,7 +78,7 @@ mkdir "$scratch/files"
 dpkg-deb --extract "${server[0]}" "$scratch/files"
 objdump --private-headers "$scratch"/files/usr/bin/* | awk '$1 == "NEEDED" { print $2 }' | sort --unique |
   while read -r name; do
-    package=$(dpkg-query --search "*/$name" | cut -d: -f1 | head -n 1)
+    package=$(dpkg-query --search "*/lib/*-linux-*/$name" | cut -d: -f1 | head -n 1)
     dpkg-query --show --showformat='${Package}, ${Provides}' "$package" | tr ',' '\n' | sed 's/^ *//; s/ .*//' |
       grep --quiet --line-regexp --file="$scratch/named" || {
       echo "the server does not depend on $package, which has $name"
