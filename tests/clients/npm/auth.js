@@ -31,6 +31,8 @@ class Cluster {
     if (user && this.certificates) {
       const read = name => readFileSync(`${this.certificates}/${name}`);
       settings.credentials = { rootCertificate: read('ca.pem'), certChain: read(`${user}.pem`), privateKey: read(`${user}.key`) };
+      // Node.js refuses an IP address as the TLS server name, so this names the members' certificate.
+      settings.grpcOptions = { 'grpc.ssl_target_name_override': 'member' };
     } else if (user) {
       settings.auth = { username: user, password: `password-of-${user}` };
       settings.faultHandling = WITHOUT_CIRCUIT_BREAKERS;
