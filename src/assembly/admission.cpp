@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "assembly/listen_probe.hpp"
 #include "base/admin_command.hpp"
 #include "base/text/text.hpp"
 
@@ -23,11 +22,11 @@ std::string described(const Membership& membership) {
 Result<RemoteCluster> ask_the_others(const config::InitialCluster& described,
                                      const config::ClusterMember& self,
                                      std::chrono::milliseconds timeout,
-                                     const PeerAccess& peers) {
+                                     StartPort& port) {
   std::string failures;
   for (const config::ClusterMember& other : described.members) {
     if (other.id == self.id) continue;
-    auto known = peers.members(other.peer_urls, timeout);
+    auto known = port.members(other.peer_urls, timeout);
     if (known) return known;
     failures += "; " + other.name + ": " + known.error().message();
   }
@@ -38,6 +37,7 @@ Result<RemoteCluster> ask_the_others(const config::InitialCluster& described,
 
 Result<Admission> find_admission(const RemoteCluster& cluster,
                                  const config::ClusterMember& self,
+                                 const config::HostLookup& look_up,
                                  const std::string& admin_tool,
                                  JoinBy by) {
   const auto& members = cluster.membership.members;
@@ -48,7 +48,7 @@ Result<Admission> find_admission(const RemoteCluster& cluster,
   // As in etcd, the member may have been added by its name and started by its address.
   std::vector<NodeId> alike;
   for (const Member& member : members) {
-    if (config::are_same_urls(member.peer_urls, self.peer_urls, addresses_of_host))
+    if (config::are_same_urls(member.peer_urls, self.peer_urls, look_up))
       alike.push_back(member.id);
   }
   if (alike.size() == 1) return Admission{cluster.cluster, alike.front()};
@@ -69,12 +69,12 @@ Result<void> check_never_started(const RemoteCluster& cluster,
                                  NodeId id,
                                  const std::string& missing,
                                  std::chrono::milliseconds timeout,
-                                 const PeerAccess& peers) {
+                                 StartPort& port) {
   const Member* const known = cluster.membership.find(id);
   if (known == nullptr || known->name.empty()) return {};
   const std::string member = "member " + to_string(id) + " (--name " + known->name + ")";
   // This one was given the options of another host's member, which must not be removed for that.
-  const auto answer = peers.members(known->peer_urls, timeout);
+  const auto answer = port.members(known->peer_urls, timeout);
   if (answer && answer->cluster == cluster.cluster) {
     return Error(Errc::store_mismatch,
                  member + " is already running at " + config::join(known->peer_urls) +

@@ -9,18 +9,9 @@
 #include "raftkit/tcp_transport.hpp"
 #include "raftkit/types.hpp"
 
+#include "assembly/start_port.hpp"
+
 namespace raftkit::assembly {
-
-/// How a member that has not started yet reaches the others.
-struct PeerAccess {
-  TlsOptions tls;
-  std::shared_ptr<Tunnel> tunnel;
-
-  [[nodiscard]] Result<RemoteCluster> members(const std::vector<std::string>& urls,
-                                              std::chrono::milliseconds timeout) const {
-    return fetch_members(urls, timeout, kClientUrlsAttribute, {}, tls, tunnel);
-  }
-};
 
 /// The IDs that the cluster assigned to a member when it was added.
 struct Admission {
@@ -35,7 +26,7 @@ struct Admission {
 [[nodiscard]] Result<RemoteCluster> ask_the_others(const config::InitialCluster& described,
                                                    const config::ClusterMember& self,
                                                    std::chrono::milliseconds timeout,
-                                                   const PeerAccess& peers = {});
+                                                   StartPort& port);
 
 /// The option from which a joining member learns of the cluster.
 enum class JoinBy { initial_cluster, url };
@@ -44,6 +35,7 @@ enum class JoinBy { initial_cluster, url };
 /// is none.
 [[nodiscard]] Result<Admission> find_admission(const RemoteCluster& cluster,
                                                const config::ClusterMember& self,
+                                               const config::HostLookup& look_up,
                                                const std::string& admin_tool = {},
                                                JoinBy by = JoinBy::initial_cluster);
 
@@ -55,6 +47,6 @@ enum class JoinBy { initial_cluster, url };
                                                NodeId id,
                                                const std::string& missing,
                                                std::chrono::milliseconds timeout,
-                                               const PeerAccess& peers);
+                                               StartPort& port);
 
 }  // namespace raftkit::assembly

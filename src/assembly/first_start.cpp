@@ -2,12 +2,10 @@
 
 #include <algorithm>
 #include <chrono>
-#include <thread>
 
 #include "raftkit/tcp_transport.hpp"
 
 #include "assembly/admission.hpp"
-#include "assembly/listen_probe.hpp"
 #include "assembly/seeding.hpp"
 #include "assembly/witness.hpp"
 #include "base/level.hpp"
@@ -24,8 +22,8 @@ constexpr std::chrono::seconds kJoinTimeout{10};  // as etcd
 constexpr std::chrono::seconds kCatchUpTime{3};
 constexpr std::chrono::milliseconds kCatchUpPause{100};
 
-Result<Founding> founding_of(const config::MemberOptions& options) {
-  const auto cluster = config::validate_bootstrap(options, addresses_of_host);
+Result<Founding> founding_of(const config::MemberOptions& options, StartPort& port) {
+  const auto cluster = config::validate_bootstrap(options, port.names());
   if (!cluster) return cluster.error();
   Founding founding{cluster->id, cluster->find(options.name)->id, {}};
   for (const config::ClusterMember& member : cluster->members)
@@ -61,8 +59,8 @@ Result<FirstStart> plan_of(const Founding& founding) {
                     std::make_shared<const Membership>(std::move(membership))};
 }
 
-Result<FirstStart> plan_without_seed(const config::MemberOptions& options) {
-  const auto founding = founding_of(options);
+Result<FirstStart> plan_without_seed(const config::MemberOptions& options, StartPort& port) {
+  const auto founding = founding_of(options, port);
   if (!founding) return founding.error();
   return plan_of(*founding);
 }
@@ -107,9 +105,9 @@ Error different_founding(const FirstStart& plan,
 }
 
 // The seed is not called, because a witness must never get the data.
-Result<void> check_seed_without_witnesses(const config::MemberOptions& options) {
+Result<void> check_seed_without_witnesses(const config::MemberOptions& options, StartPort& port) {
   if (!options.witness && options.initial_witnesses.empty()) return {};
-  const auto plan = plan_without_seed(options);
+  const auto plan = plan_without_seed(options, port);
   if (!plan) return plan.error();
   if (!plan->membership->has_witness()) return {};
   return Error(Errc::invalid_option,
@@ -123,11 +121,11 @@ struct JoinRequest {
   RemoteCluster cluster;
 };
 
-Result<JoinRequest> ask_by_url(const config::MemberOptions& options, const PeerAccess& peers) {
-  auto known = peers.members(config::texts(options.initial_join), kJoinTimeout);
+Result<JoinRequest> ask_by_url(const config::MemberOptions& options, StartPort& port) {
+  auto known = port.members(config::texts(options.initial_join), kJoinTimeout);
   if (!known) {
     return Error(
-        known.error().code(),
+        Errc::peer_unreachable,
         "--initial-join must be the peer URL of a running member: " + known.error().message());
   }
   auto urls = config::texts(options.initial_advertise_peer_urls);
@@ -135,12 +133,11 @@ Result<JoinRequest> ask_by_url(const config::MemberOptions& options, const PeerA
   return JoinRequest{{options.name, std::move(urls), {}}, *std::move(known)};
 }
 
-Result<JoinRequest> ask_initial_cluster(const config::MemberOptions& options,
-                                        const PeerAccess& peers) {
-  const auto described = config::validate_bootstrap(options, addresses_of_host);
+Result<JoinRequest> ask_initial_cluster(const config::MemberOptions& options, StartPort& port) {
+  const auto described = config::validate_bootstrap(options, port.names());
   if (!described) return described.error();
   const config::ClusterMember& self = *described->find(options.name);
-  auto known = ask_the_others(*described, self, kJoinTimeout, peers);
+  auto known = ask_the_others(*described, self, kJoinTimeout, port);
   if (!known) {
     return Error(known.error().code(),
                  "--initial-cluster-state existing: " + known.error().message());
@@ -159,42 +156,41 @@ std::vector<std::string> urls_to_compare(const JoinRequest& request) {
 }
 
 Result<JoinRequest> ask_to_join(const config::MemberOptions& options,
-                                const PeerAccess& peers,
+                                StartPort& port,
                                 LogSink& log) {
-  const auto end = std::chrono::steady_clock::now() + kDnsTime;
+  const auto end = port.now() + kDnsTime;
   while (true) {
-    auto asked = options.initial_join.empty() ? ask_initial_cluster(options, peers)
-                                              : ask_by_url(options, peers);
-    if (asked || std::chrono::steady_clock::now() >= end ||
-        !maybe_wait_for_dns(urls_to_ask(options), log))
+    auto asked = options.initial_join.empty() ? ask_initial_cluster(options, port)
+                                              : ask_by_url(options, port);
+    if (asked || port.now() >= end || !maybe_wait_for_dns(urls_to_ask(options), port, log))
       return asked;
   }
 }
 
 Result<Admission> admission_of(const JoinRequest& request,
                                const std::string& member_directory,
-                               const PeerAccess& peers,
+                               StartPort& port,
                                const std::string& admin_tool,
                                JoinBy by) {
-  auto admission = find_admission(request.cluster, request.self, admin_tool, by);
+  auto admission = find_admission(request.cluster, request.self, port.names(), admin_tool, by);
   if (!admission) return admission;
   const auto is_new = check_never_started(
-      request.cluster, admission->member, member_directory + "/identity", kProbeTimeout, peers);
+      request.cluster, admission->member, member_directory + "/identity", kProbeTimeout, port);
   if (!is_new) return is_new.error();
   return admission;
 }
 
 }  // namespace
 
-bool maybe_wait_for_dns(const std::vector<std::string>& urls, LogSink& log) {
+bool maybe_wait_for_dns(const std::vector<std::string>& urls, StartPort& port, LogSink& log) {
   for (const std::string& text : urls) {
     const auto url = config::Url::parse(text);
-    if (!url || !addresses_of_host(url->host()).empty()) continue;
+    if (!url || !port.look_up(url->host()).empty()) continue;
     log.log(LogLevel::warn,
             "name_unresolved",
             "waiting for a name to appear in DNS, to join the cluster",
             {{"name", url->host()}});
-    std::this_thread::sleep_for(std::chrono::seconds(1));
+    port.wait(std::chrono::seconds(1));
     return true;
   }
   return false;
@@ -206,14 +202,15 @@ bool is_joining(const config::MemberOptions& options) {
 }
 
 Result<FirstStart> plan_to_found(const config::MemberOptions& options,
-                                 const SeedFactory& make_seed) {
-  if (!make_seed) return plan_without_seed(options);
-  if (auto checked = check_seed_without_witnesses(options); !checked) return checked.error();
+                                 const SeedFactory& make_seed,
+                                 StartPort& port) {
+  if (!make_seed) return plan_without_seed(options, port);
+  if (auto checked = check_seed_without_witnesses(options, port); !checked) return checked.error();
   auto seed = base::no_throw(Errc::state_machine_failed, make_seed);
   if (!seed) return std::move(seed).error();
   if (!seed->install) return Error(Errc::invalid_argument, "Seed::install is not set");
   const std::optional<Founding>& founding = seed->founding;
-  auto plan = founding ? plan_of(*founding) : plan_without_seed(options);
+  auto plan = founding ? plan_of(*founding) : plan_without_seed(options, port);
   if (!plan) return plan;
   if (auto valid = driver::check_seed({seed->last, plan->membership}); !valid) return valid.error();
   plan->membership = base::at_level(*plan->membership, seed->level);
@@ -223,16 +220,16 @@ Result<FirstStart> plan_to_found(const config::MemberOptions& options,
 
 Result<void> check_founder(const FirstStart& plan,
                            const std::string& member_directory,
-                           const PeerAccess& peers) {
+                           StartPort& port) {
   const Identity& self = plan.identity;
   std::optional<RemoteCluster> founded_otherwise;
   for (const Member& other : plan.membership->members) {
     if (other.id == self.member) continue;
-    const auto known = peers.members(other.peer_urls, kProbeTimeout);
+    const auto known = port.members(other.peer_urls, kProbeTimeout);
     if (!known) continue;
     if (known->cluster == self.cluster) {
       return check_never_started(
-          *known, self.member, member_directory + "/identity", kProbeTimeout, peers);
+          *known, self.member, member_directory + "/identity", kProbeTimeout, port);
     }
     // The next member may still have the same data as this one.
     if (may_differ_only_in_seed(known->cluster, self.cluster) &&
@@ -245,26 +242,26 @@ Result<void> check_founder(const FirstStart& plan,
 
 Result<FirstStart> plan_to_join(const config::MemberOptions& options,
                                 const std::string& member_directory,
-                                const PeerAccess& peers,
+                                StartPort& port,
                                 const std::string& admin_tool,
                                 LogSink& log) {
   const JoinBy by = options.initial_join.empty() ? JoinBy::initial_cluster : JoinBy::url;
-  const auto end_for_dns = std::chrono::steady_clock::now() + kDnsTime;
-  auto end = std::chrono::steady_clock::now() + kCatchUpTime;
+  const auto end_for_dns = port.now() + kDnsTime;
+  auto end = port.now() + kCatchUpTime;
   // The member that answers may not have applied the addition yet. It is asked again, rather than
   // the others: one of those could be so far behind that it admits a member that was removed.
   for (bool is_first = true;; is_first = false) {
-    const auto asked = ask_to_join(options, peers, log);
+    const auto asked = ask_to_join(options, port, log);
     if (!asked) return asked.error();
-    const auto admission = admission_of(*asked, member_directory, peers, admin_tool, by);
+    const auto admission = admission_of(*asked, member_directory, port, admin_tool, by);
     if (admission) {
       const auto fits = check_added_role(asked->cluster.membership, admission->member, options);
       if (!fits) return fits.error();
       return FirstStart{{admission->cluster, admission->member, draw_store_id(), {}}, nullptr};
     }
-    const auto now = std::chrono::steady_clock::now();
+    const auto now = port.now();
     if (admission.error() == Errc::invalid_option && now < end_for_dns &&
-        maybe_wait_for_dns(urls_to_compare(*asked), log))
+        maybe_wait_for_dns(urls_to_compare(*asked), port, log))
       end = now + kCatchUpTime;
     if (now >= end) return admission.error();
     if (is_first) {
@@ -272,28 +269,55 @@ Result<FirstStart> plan_to_join(const config::MemberOptions& options,
               "join_waits",
               "the cluster does not list this member as a new one; asking again for a few seconds");
     }
-    std::this_thread::sleep_for(kCatchUpPause);
+    port.wait(kCatchUpPause);
   }
 }
 
 Result<Identity> plan_host(const config::MemberOptions& options,
-                           const PeerAccess& peers,
+                           StartPort& port,
                            std::optional<ClusterId> cluster,
                            LogSink& log) {
   if (!is_joining(options)) {
-    auto plan = plan_without_seed(options);
+    auto plan = plan_without_seed(options, port);
     if (!plan) return std::move(plan).error();
     plan->identity.is_host = true;
     plan->identity.founders = plan->membership->members;
     return std::move(plan->identity);
   }
   if (!cluster) {
-    const auto asked = ask_to_join(options, peers, log);
+    const auto asked = ask_to_join(options, port, log);
     if (!asked) return asked.error();
     cluster = asked->cluster.cluster;
   }
   return Identity{
       .cluster = *cluster, .member = draw_host_id(), .store = draw_store_id(), .is_host = true};
+}
+
+Result<std::optional<Caller>> listen_for_cluster(StartPort& port, LogSink& log) {
+  log.log(LogLevel::info, "founder_listens", "listening for a cluster that knows this address");
+  return port.listen();
+}
+
+Error called_by(const Caller& caller, const config::MemberOptions& options) {
+  return {Errc::cluster_mismatch,
+          "--data-dir " + options.data_dir + " is empty, but the cluster " +
+              to_string(caller.cluster) + " calls this address from " +
+              config::join(caller.peer_urls) +
+              ". Start with the data directory that belongs to that cluster, or join it with "
+              "--initial-join. To found a new cluster, stop that one first"};
+}
+
+Result<void> check_nobody_calls(const config::MemberOptions& options,
+                                StartPort& port,
+                                LogSink& log) {
+  const std::vector usual{std::string(config::kDefaultPeerUrl)};
+  if (port.has_tunnel() || !is_cluster_implied(options) ||
+      (config::texts(options.listen_peer_urls) == usual &&
+       config::texts(options.initial_advertise_peer_urls) == usual))
+    return {};
+  const auto caller = listen_for_cluster(port, log);
+  if (!caller) return caller.error();
+  return *caller ? called_by(**caller, options) : Result<void>();
 }
 
 bool is_cluster_implied(const config::MemberOptions& options) {
@@ -313,14 +337,18 @@ std::vector<std::string> urls_to_ask(const config::MemberOptions& options) {
   return urls;
 }
 
-void await_own_names(const config::MemberOptions& options, LogSink& log) {
+bool founds_alone(const config::MemberOptions& options) {
+  return !is_joining(options) && urls_to_ask(options).empty();
+}
+
+void await_own_names(const config::MemberOptions& options, StartPort& port, LogSink& log) {
   if (!options.initial_join.empty() || options.initial_cluster == config::kDefaultInitialCluster)
     return;
-  const auto end = std::chrono::steady_clock::now() + kDnsTime;
-  while (std::chrono::steady_clock::now() < end) {
+  const auto end = port.now() + kDnsTime;
+  while (port.now() < end) {
     std::string unknown;
     const auto look_up = [&](const std::string& host) {
-      auto addresses = addresses_of_host(host);
+      auto addresses = port.look_up(host);
       if (addresses.empty()) unknown = host;
       return addresses;
     };
@@ -330,7 +358,7 @@ void await_own_names(const config::MemberOptions& options, LogSink& log) {
             "waiting for a name to appear in DNS, to compare --initial-advertise-peer-urls with "
             "--initial-cluster",
             {{"name", unknown}});
-    std::this_thread::sleep_for(std::chrono::seconds(1));
+    port.wait(std::chrono::seconds(1));
   }
 }
 

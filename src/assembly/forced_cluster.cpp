@@ -37,12 +37,12 @@ bool is_recovery_planned(storage::Disk& disk,
 /// alone proves no quorum, because it may refuse its vote to this member.
 Result<void> check_quorum_is_lost(LogStorage& log_store,
                                   const Identity& identity,
-                                  const PeerAccess& peers) {
+                                  StartPort& port) {
   const auto known = driver::newest_membership(log_store, {});
   if (!known) return in_context("--force-new-cluster", known.error());
   const auto ask = [&](const Member& member) -> std::optional<Membership> {
     if (member.id == identity.member) return std::nullopt;
-    auto answer = peers.members(member.peer_urls, std::chrono::seconds(1));
+    auto answer = port.members(member.peer_urls, std::chrono::seconds(1));
     if (!answer || answer->cluster != identity.cluster) return std::nullopt;
     return std::move(answer->membership);
   };

@@ -16,7 +16,7 @@ namespace raftkit::assembly {
 /// that is silent. Errors: invalid_option · those of the log.
 [[nodiscard]] Result<void> check_quorum_is_lost(LogStorage& log_store,
                                                 const Identity& identity,
-                                                const PeerAccess& peers);
+                                                StartPort& port);
 
 /// Makes the member the only one in `log_store`, and gives `identity` a new cluster ID, also on
 /// disk. Errors: those of

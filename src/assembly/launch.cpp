@@ -186,34 +186,24 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
     };
   }
 
-  /// A member that names its peer URL but no cluster may be restarting in the wrong directory.
-  [[nodiscard]] Result<void> check_nobody_calls() const {
-    const config::MemberOptions& member = options_.member;
-    const std::vector usual{std::string(config::kDefaultPeerUrl)};
-    if (is_offline_ || !opens_peer_port_ || !assembly::is_cluster_implied(member) ||
-        (config::texts(member.listen_peer_urls) == usual &&
-         config::texts(member.initial_advertise_peer_urls) == usual))
-      return {};
-    const auto caller = listen_for_cluster();
-    if (!caller) return caller.error();
-    return *caller ? called_by(**caller) : Result<void>();
-  }
-
   Result<void> plan_first_start() {
     if (is_witness()) {
       if (auto checked = assembly::check_no_state(disk_, options_.member.data_dir); !checked)
         return checked;
     }
-    if (!is_offline_) assembly::await_own_names(options_.member, *options_.log_sink);
+    if (!is_offline_) assembly::await_own_names(options_.member, *port(), *options_.log_sink);
     const bool joins = assembly::is_joining(options_.member);
-    if (auto alone = joins ? Result<void>() : check_nobody_calls(); !alone) return alone;
+    if (!joins && !is_offline_) {
+      auto alone = assembly::check_nobody_calls(options_.member, *port(), *options_.log_sink);
+      if (!alone) return alone;
+    }
     if (joins) log_ignored_seed("this member joins a running cluster, which sends it the data");
     auto plan = joins ? assembly::plan_to_join(options_.member,
                                                member_directory(),
-                                               peers(),
+                                               *port(),
                                                options_.admin_tool,
                                                *options_.log_sink)
-                      : assembly::plan_to_found(options_.member, seed_factory());
+                      : assembly::plan_to_found(options_.member, seed_factory(), *port());
     if (!plan) return std::move(plan).error();
     first_start_ = *std::move(plan);
     is_new_ = !first_start_->seed || !first_start_->seed->founding;
@@ -222,7 +212,7 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
 
   [[nodiscard]] Result<void> check_founder() const {
     if (is_offline_) return {};
-    return assembly::check_founder(*first_start_, member_directory(), peers());
+    return assembly::check_founder(*first_start_, member_directory(), *port());
   }
 
   Result<void> open_stores() {
@@ -310,7 +300,7 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
         !assembly::is_recovery_planned(disk_, options_.member.data_dir, *log_store_))
       return assembly::check_not_alone(*identity_, options_.member, *log_store_, {GroupId{}});
     if (options_.member.force_new_cluster && !options_.may_split_cluster) {
-      if (auto lost = assembly::check_quorum_is_lost(*log_store_, *identity_, peers()); !lost)
+      if (auto lost = assembly::check_quorum_is_lost(*log_store_, *identity_, *port()); !lost)
         return lost;
     }
     const bool has_sessions = instance_->state_machine().clock_of_sessions() != nullptr;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <atomic>
 #include <iterator>
-#include <thread>
 
 #include "raftkit/shared_log.hpp"
 
@@ -136,7 +135,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
       const bool founds = !assembly::is_cluster_implied(member) && founders->contains(member.name);
       if (!founds && member.initial_join.empty()) member.initial_join = *urls;
     }
-    setup_.founds_alone = addresses_.empty() && !assembly::is_joining(member);
+    setup_.founds_alone = assembly::founds_alone(member);
     if (!given.empty())
       std::ranges::copy(config::texts(config::parse_url_list(given).value()),
                         std::back_inserter(addresses_));
@@ -149,37 +148,12 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   /// join says why none answers.
   Result<std::optional<ClusterId>> find_cluster() {
     if (options_.cluster || !can_ask()) return options_.cluster;
-    const bool may_found = !assembly::is_joining(options_.member);
-    const auto began = std::chrono::steady_clock::now();
-    const auto is_before = [began](auto time) {
-      return std::chrono::steady_clock::now() < began + time;
-    };
-    std::vector<assembly::FoundHost> found;
-    Result<std::optional<ClusterId>> cluster = std::optional<ClusterId>();
-    const auto is_open_after_asking = [&](const std::vector<std::string>& urls) {
-      found = assembly::find_hosts(urls, peers());
-      cluster = placement::Belonging::choose_cluster(found, setup_.service, may_found);
-      return cluster && !*cluster;
-    };
-    bool is_open = is_open_after_asking(addresses_);
-    // A lone founder that starts at the same time answers only when it has listened.
-    while (is_open && !may_found && is_before(4 * TcpTransportOptions().backoff_max)) {
-      std::this_thread::sleep_for(std::chrono::milliseconds(100));
-      is_open = is_open_after_asking(addresses_);
-    }
-    const bool listens = setup_.founds_alone && opens_peer_port_;
-    while (is_open && listens && is_before(assembly::kDnsTime) &&
-           assembly::maybe_wait_for_dns(addresses_, *options_.log_sink))
-      is_open = is_open_after_asking(addresses_);
-    if (is_open && listens) {
-      const auto caller = listen_for_cluster();
-      if (!caller) return caller.error();
-      setup_.has_listened = !*caller;
-      is_open_after_asking(*caller ? (*caller)->peer_urls : addresses_);
-      if (*caller && found.empty()) return called_by(**caller);
-    }
-    if (cluster && *cluster) setup_.contacts = placement::hosts_of(**cluster, found);
-    return cluster;
+    auto found = assembly::find_cluster(
+        options_.member, addresses_, setup_.service, *port(), *options_.log_sink);
+    if (!found) return found.error();
+    setup_.has_listened = found->has_listened;
+    setup_.contacts = std::move(found->hosts);
+    return found->id;
   }
 
   /// Returns whether the options of a founder now describe another founding than its first ones.
@@ -201,7 +175,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     if (!is_blank) return is_blank.error();
     if (!*is_blank || !(has_other_plan(*identity_) ||
                         placement::has_other_cluster(identity_->cluster,
-                                                     assembly::find_hosts(addresses_, peers()))))
+                                                     assembly::find_hosts(addresses_, *port()))))
       return {};
     identity_.reset();
     return disk_.remove_file(path("identity"));
@@ -229,7 +203,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
 
   Result<void> plan_identity(const std::string& given_token) {
     config::MemberOptions& member = options_.member;
-    assembly::await_own_names(member, *options_.log_sink);
+    assembly::await_own_names(member, *port(), *options_.log_sink);
     const auto cluster = find_cluster();
     if (!cluster) return cluster.error();
     if (*cluster && !setup_.contacts.empty())
@@ -240,7 +214,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
         options_.placement ? assembly::take_cluster_backup(disk_, options_) : Result<void>();
     if (!taken) return taken;
     member.initial_cluster_token = given_token + assembly::token_suffix(disk_, member);
-    auto planned = assembly::plan_host(member, peers(), *cluster, *options_.log_sink);
+    auto planned = assembly::plan_host(member, *port(), *cluster, *options_.log_sink);
     if (!planned) return std::move(planned).error();
     identity_ = *std::move(planned);
     return {};
@@ -303,14 +277,14 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   Result<void> plan_search() {
     if (setup_.contacts.empty() &&
         (is_new_ ? assembly::is_joining(options_.member) : options_.tunnel != nullptr)) {
-      const auto found = assembly::find_hosts(addresses_, peers());
+      const auto found = assembly::find_hosts(addresses_, *port());
       if (const auto fits = placement::Belonging::choose_cluster(found, setup_.service, false);
           is_new_ && !fits)
         return fits.error();
       setup_.contacts = placement::hosts_of(identity_->cluster, found);
     }
     if (!addresses_.empty() && options_.tunnel == nullptr)
-      setup_.find_hosts = assembly::searching(addresses_, peers());
+      setup_.find_hosts = assembly::searching(addresses_, port());
     return {};
   }
 

@@ -16,17 +16,16 @@
 #include "raftkit/stream.hpp"
 #include "raftkit/tcp_transport.hpp"
 
-#include "assembly/admission.hpp"
 #include "assembly/advertised_urls.hpp"
 #include "assembly/consent.hpp"
 #include "assembly/data_directory.hpp"
 #include "assembly/identity.hpp"
 #include "assembly/listen_probe.hpp"
+#include "assembly/start_port.hpp"
 #include "base/no_throw.hpp"
 #include "base/text/text.hpp"
 #include "config/guards.hpp"
 #include "control/control.hpp"
-#include "transport/tcp/first_caller.hpp"
 
 namespace raftkit::assembly {
 
@@ -123,21 +122,6 @@ class Startup {
     });
   }
 
-  /// A lone founder has nobody to ask whether its cluster exists, so it waits to be called.
-  [[nodiscard]] Result<std::optional<raftkit::transport::Hello>> listen_for_cluster() const {
-    log(LogLevel::info, "founder_listens", "listening for a cluster that knows this address");
-    return raftkit::transport::await_first_caller(tcp_options({}));
-  }
-
-  [[nodiscard]] Error called_by(const raftkit::transport::Hello& caller) const {
-    return {Errc::cluster_mismatch,
-            "--data-dir " + options_.member.data_dir + " is empty, but the cluster " +
-                to_string(caller.cluster) + " calls this address from " +
-                config::join(caller.peer_urls) +
-                ". Start with the data directory that belongs to that cluster, or join it with "
-                "--initial-join. To found a new cluster, stop that one first"};
-  }
-
   [[nodiscard]] TcpTransportOptions tcp_options(const NodeOptions& node) const {
     constexpr std::size_t message_overhead = std::size_t{1} << 20;
     const config::MemberOptions& member = options_.member;
@@ -180,7 +164,10 @@ class Startup {
   [[nodiscard]] Consent consent_to(const char* option) const {
     return {disk_, options_.member.data_dir, option};
   }
-  [[nodiscard]] PeerAccess peers() const { return {tls_, options_.tunnel}; }
+  /// It has the TLS files only after open_member().
+  [[nodiscard]] std::shared_ptr<StartPort> port() const {
+    return make_tcp_start_port(tcp_options({}));
+  }
   [[nodiscard]] std::string member_directory() const {
     return options_.member.data_dir + "/member";
   }

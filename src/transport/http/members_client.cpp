@@ -1,6 +1,6 @@
-#include <boost/asio/io_context.hpp>
+#include "transport/http/members_client.hpp"
 
-#include "raftkit/tcp_transport.hpp"
+#include <boost/asio/io_context.hpp>
 
 #include "base/no_throw.hpp"
 #include "transport/http/http_call.hpp"
@@ -14,33 +14,32 @@ namespace {
 using transport::HttpCall;
 using transport::HttpExchange;
 
-Result<RemoteCluster> fetch_from(const std::string& text,
-                                 std::chrono::milliseconds timeout,
-                                 std::string_view client_urls_attribute,
-                                 const NameLookup& look_up,
-                                 const std::shared_ptr<Tls>& tls,
-                                 const std::shared_ptr<Tunnel>& tunnel) {
+Result<RemoteCluster> fetch_from(const std::string& text, const transport::MembersRequest& how) {
   auto url = transport::parse_url(text);
   if (!url) return std::move(url).error();
   boost::asio::io_context context;
-  transport::Resolver resolver(context.get_executor(), look_up);
+  transport::Resolver resolver(context.get_executor(), how.look_up);
   Result<RemoteCluster> result = Errc::peer_unreachable;
   const auto request = transport::members_request(transport::host_and_port(*url));
-  const auto call =
-      std::make_shared<HttpCall>(context.get_executor(), *std::move(url), timeout, tls, tunnel);
+  const auto call = std::make_shared<HttpCall>(
+      context.get_executor(), *std::move(url), how.timeout, how.tls, how.tunnel);
   call->start(resolver,
               request,
               {{},
                [&](const HttpExchange& exchange) {
-                 result = transport::read_members(exchange.response, client_urls_attribute);
+                 result = transport::read_members(exchange.response, how.client_urls_attribute);
                },
                [&](PeerState, Error error) { result = std::move(error); }},
-              timeout);
+              how.timeout);
   context.run();
   return result;
 }
 
 }  // namespace
+
+Result<RemoteCluster> transport::ask_members(const std::string& url, const MembersRequest& how) {
+  return base::no_throw(Errc::io_error, [&] { return fetch_from(url, how); });
+}
 
 Result<RemoteCluster> fetch_members(std::span<const std::string> peer_urls,
                                     std::chrono::milliseconds timeout,
@@ -52,9 +51,8 @@ Result<RemoteCluster> fetch_members(std::span<const std::string> peer_urls,
   if (!tls) return tls.error();
   std::string failures;
   for (const auto& url : peer_urls) {
-    auto remote = base::no_throw(Errc::io_error, [&] {
-      return fetch_from(url, timeout, client_urls_attribute, look_up, *tls, tunnel);
-    });
+    auto remote =
+        transport::ask_members(url, {timeout, client_urls_attribute, look_up, *tls, tunnel});
     if (remote) return remote;
     failures += (failures.empty() ? "" : "; ") + remote.error().message();
   }

@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "assembly/listen_probe.hpp"
+
 namespace raftkit::assembly::admission_test {
 
 TEST_CASE("A member that was added by its host name may join by its address", "[assembly]") {
@@ -9,7 +11,7 @@ TEST_CASE("A member that was added by its host name may join by its address", "[
   cluster.membership.members = {{NodeId{1}, "a", {"http://127.0.0.2:2380"}},
                                 {NodeId{2}, "", {"http://localhost:2380"}}};
   const auto admission = [&](const std::string& url) {
-    return find_admission(cluster, {"b", {url}, NodeId{9}});
+    return find_admission(cluster, {"b", {url}, NodeId{9}}, addresses_of_host);
   };
 
   CHECK(admission("http://127.0.0.1:2380").value().member.value == 2);
@@ -26,7 +28,8 @@ TEST_CASE("A member that was not added is shown a command only if the program ha
   RemoteCluster cluster;
   cluster.membership.members = {{NodeId{1}, "a", {"http://127.0.0.1:1"}}};
   const auto refusal = [&](const std::string& tool) {
-    return find_admission(cluster, {"b", {"http://127.0.0.1:2"}, NodeId{9}}, tool)
+    return find_admission(
+               cluster, {"b", {"http://127.0.0.1:2"}, NodeId{9}}, addresses_of_host, tool)
         .error()
         .message();
   };

@@ -200,7 +200,8 @@ TEST_CASE("A joining member asks the next member if the first one is down", "[ba
   const config::InitialCluster listed{
       {{"down", {members.urls[1]}, NodeId{1}}, {"up", {members.urls[0]}, NodeId{2}}}, {}};
 
-  CHECK(assembly::ask_the_others(listed, {"new", {}, NodeId{3}}, test::kPatience));
+  CHECK(assembly::ask_the_others(
+      listed, {"new", {}, NodeId{3}}, test::kPatience, *assembly::make_tcp_start_port({})));
 }
 
 TEST_CASE("A joining member waits for its addition to be applied", "[backup]") {
