@@ -4,6 +4,7 @@
 
 #include "base/admin_command.hpp"
 #include "base/text/text.hpp"
+#include "placement/belonging.hpp"
 
 namespace raftkit::assembly {
 
@@ -33,6 +34,13 @@ Result<RemoteCluster> ask_the_others(const config::InitialCluster& described,
   return Error(Errc::peer_unreachable,
                failures.empty() ? "--initial-cluster names no other member"
                                 : "no other member of --initial-cluster answers" + failures);
+}
+
+bool is_founded(const RemoteCluster& answer) {
+  if (answer.host != NodeId{0})
+    return placement::Greeting::parse(answer.greeting).stage == placement::Greeting::Stage::founded;
+  return std::ranges::any_of(answer.membership.members,
+                             [](const Member& each) { return !each.name.empty(); });
 }
 
 Result<Admission> find_admission(const RemoteCluster& cluster,

@@ -28,6 +28,10 @@ struct Admission {
                                                    std::chrono::milliseconds timeout,
                                                    StartPort& port);
 
+/// Returns whether the cluster that has answered has committed something. A member's name is known
+/// only from the log.
+[[nodiscard]] bool is_founded(const RemoteCluster& answer);
+
 /// The option from which a joining member learns of the cluster.
 enum class JoinBy { initial_cluster, url };
 

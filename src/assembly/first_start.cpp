@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "raftkit/detail/text.hpp"
 #include "raftkit/tcp_transport.hpp"
 
 #include "assembly/admission.hpp"
@@ -102,6 +103,19 @@ Error different_founding(const FirstStart& plan,
               "). Give every initial member the same --initial-witnesses. A member that has "
               "started with a wrong list needs an empty --data-dir. If this member has lost its "
               "data directory, remove it from the cluster and add it again"};
+}
+
+Error other_history(const Member& founder, ClusterId theirs, ClusterId own) {
+  return {Errc::cluster_mismatch,
+          format_text(
+              "the initial member at {} has the data of cluster {}, and this member would found "
+              "the empty cluster {} beside it. If that cluster is yours, for example after a "
+              "recovery, add this member to it, and start with --initial-join. If "
+              "--initial-cluster or --initial-cluster-token is wrong, correct it. To found a "
+              "new cluster, stop that member first",
+              config::join(founder.peer_urls),
+              theirs,
+              own)};
 }
 
 // The seed is not called, because a witness must never get the data.
@@ -222,22 +236,31 @@ Result<void> check_founder(const FirstStart& plan,
                            const std::string& member_directory,
                            StartPort& port) {
   const Identity& self = plan.identity;
-  std::optional<RemoteCluster> founded_otherwise;
+  Result<void> verdict;
+  bool has_companion = false;  // an empty founder of the same cluster
+  std::optional<RemoteCluster> planned_otherwise;
   for (const Member& other : plan.membership->members) {
     if (other.id == self.member) continue;
     const auto known = port.members(other.peer_urls, kProbeTimeout);
     if (!known) continue;
-    if (known->cluster == self.cluster) {
+    if (known->cluster == self.cluster && is_founded(*known)) {
       return check_never_started(
           *known, self.member, member_directory + "/identity", kProbeTimeout, port);
     }
     // The next member may still have the same data as this one.
-    if (may_differ_only_in_seed(known->cluster, self.cluster) &&
-        known->membership.contains(self.member))
-      founded_otherwise = *known;
+    if (known->cluster == self.cluster) {
+      has_companion = true;
+    } else if (may_differ_only_in_seed(known->cluster, self.cluster) &&
+               known->membership.contains(self.member)) {
+      planned_otherwise = *known;
+      if (is_founded(*known)) verdict = different_founding(plan, *known, member_directory);
+    } else if (is_founded(*known)) {
+      verdict = other_history(other, known->cluster, self.cluster);
+    }
   }
-  if (founded_otherwise) return different_founding(plan, *founded_otherwise, member_directory);
-  return {};
+  if (verdict && planned_otherwise && !has_companion)
+    return different_founding(plan, *planned_otherwise, member_directory);
+  return verdict;
 }
 
 Result<FirstStart> plan_to_join(const config::MemberOptions& options,
@@ -311,13 +334,19 @@ Result<void> check_nobody_calls(const config::MemberOptions& options,
                                 StartPort& port,
                                 LogSink& log) {
   const std::vector usual{std::string(config::kDefaultPeerUrl)};
-  if (port.has_tunnel() || !is_cluster_implied(options) ||
+  if (port.has_tunnel() || !founds_alone(options) ||
       (config::texts(options.listen_peer_urls) == usual &&
        config::texts(options.initial_advertise_peer_urls) == usual))
     return {};
   const auto caller = listen_for_cluster(port, log);
   if (!caller) return caller.error();
-  return *caller ? called_by(**caller, options) : Result<void>();
+  if (!*caller) return {};
+  if (is_cluster_implied(options)) return called_by(**caller, options);
+  // Options that name a cluster are no accident, so only that cluster's calls count.
+  const auto own = founding_of(options, port);
+  if (!own || own->self != (*caller)->callee) return {};
+  const Error called = called_by(**caller, options);
+  return Error(called.code(), called.message() + ", or choose another --initial-cluster-token");
 }
 
 bool is_cluster_implied(const config::MemberOptions& options) {

@@ -35,7 +35,8 @@ struct FirstStart {
 
 /// Asks the other initial members whether this one may start. It may if none of them answers.
 /// `member_directory` is DATA-DIR/member. Errors: store_mismatch: as check_never_started() ·
-/// cluster_mismatch: those that answer started from different data or with other witnesses.
+/// cluster_mismatch: one has the data of another cluster, or those that answer started from
+/// different data or with other witnesses.
 [[nodiscard]] Result<void> check_founder(const FirstStart& plan,
                                          const std::string& member_directory,
                                          StartPort& port);

@@ -39,7 +39,8 @@ class TcpStartPort final : public StartPort {
   [[nodiscard]] Result<std::optional<Caller>> listen() override {
     const auto hello = transport::await_first_caller(options_);
     if (!hello) return hello.error();
-    return hello->transform([](const auto& said) { return Caller{said.cluster, said.peer_urls}; });
+    return hello->transform(
+        [](const auto& said) { return Caller{said.cluster, said.peer_urls, said.to}; });
   }
 
   [[nodiscard]] Time now() const override { return std::chrono::steady_clock::now(); }

@@ -19,6 +19,7 @@ namespace raftkit::assembly {
 struct Caller {
   ClusterId cluster;
   std::vector<std::string> peer_urls;
+  NodeId callee = {};  ///< the ID that it expects here
 };
 
 /// Every function blocks. Thread-safe.
