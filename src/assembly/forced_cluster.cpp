@@ -13,14 +13,7 @@ namespace {
 
 constexpr const char* kRecoveryPlan = "/member/recover";
 
-}  // namespace
-
-Result<void> plan_recovery(storage::Disk& disk, const std::string& data_directory, Index last) {
-  const std::string text = std::to_string(last.value);
-  return storage::write_file_atomically(
-      disk, data_directory + kRecoveryPlan, std::as_bytes(std::span(text)));
-}
-
+/// The plan is void if the log has grown since, because the member has had a leader then.
 bool is_recovery_planned(storage::Disk& disk,
                          const std::string& data_directory,
                          LogStorage& log_store) {
@@ -33,20 +26,28 @@ bool is_recovery_planned(storage::Disk& disk,
   return false;
 }
 
+}  // namespace
+
+Result<void> plan_recovery(storage::Disk& disk, const std::string& data_directory, Index last) {
+  const std::string text = std::to_string(last.value);
+  return storage::write_file_atomically(
+      disk, data_directory + kRecoveryPlan, std::as_bytes(std::span(text)));
+}
+
 /// This log may not know the present members, so the first answer says who they are. A witness
 /// alone proves no quorum, because it may refuse its vote to this member.
-Result<void> check_quorum_is_lost(LogStorage& log_store,
-                                  const Identity& identity,
-                                  StartPort& port) {
-  const auto known = driver::newest_membership(log_store, {});
-  if (!known) return in_context("--force-new-cluster", known.error());
+std::vector<std::string> find_quorum(const Membership& known,
+                                     const Identity& identity,
+                                     StartPort& port) {
   const auto ask = [&](const Member& member) -> std::optional<Membership> {
     if (member.id == identity.member) return std::nullopt;
     auto answer = port.members(member.peer_urls, std::chrono::seconds(1));
-    if (!answer || answer->cluster != identity.cluster) return std::nullopt;
+    // A member that refuses this one's certificate may well serve with the others.
+    if (!answer && answer.error() == Errc::protocol_mismatch) return known;
+    if (!answer || answer->cluster != identity.cluster || !is_founded(*answer)) return std::nullopt;
     return std::move(answer->membership);
   };
-  for (const Member& first : (*known)->members) {
+  for (const Member& first : known.members) {
     const auto members = first.is_witness ? std::nullopt : ask(first);
     if (!members) continue;
     std::set<NodeId> running = {identity.member};
@@ -56,14 +57,37 @@ Result<void> check_quorum_is_lost(LogStorage& log_store,
       running.insert(each.id);
       urls.push_back(each.peer_urls.front());
     }
-    if (!core::is_quorum(*members, [&](NodeId each) { return running.contains(each); })) continue;
+    if (core::is_quorum(*members, [&](NodeId each) { return running.contains(each); })) return urls;
+  }
+  return {};
+}
+
+Result<bool> may_split(storage::Disk& disk,
+                       LogStorage& log_store,
+                       const Identity& identity,
+                       const LaunchOptions& launch,
+                       StartPort& port) {
+  const bool has_flag = launch.member.force_new_cluster;
+  const std::string& directory = launch.member.data_dir;
+  if (!has_flag && !is_recovery_planned(disk, directory, log_store)) return false;
+  if (has_flag && launch.may_split_cluster) return true;
+  const auto known = driver::newest_membership(log_store, {});
+  if (!known) return in_context("--force-new-cluster", known.error());
+  const std::string quorum = config::join(find_quorum(**known, identity, port));
+  if (quorum.empty()) return true;
+  if (has_flag) {
     return Error(
         Errc::invalid_option,
         "--force-new-cluster would split the cluster, which has a quorum with the members at " +
-            config::join(urls) +
-            ". Start without the option. To give those members up, stop them first");
+            quorum + ". Start without the option. To give those members up, stop them first");
   }
-  return {};
+  launch.log_sink->log(
+      LogLevel::warn,
+      "recovery_dropped",
+      "the cluster has a quorum again, so this member returns to it, and is not "
+      "recovered. To give those members up, stop them, and order the recovery again",
+      {{"members", quorum}});
+  return disk.remove_file(directory + kRecoveryPlan).transform([] { return false; });
 }
 
 Result<void> force_new_cluster(storage::Disk& disk,

@@ -12,11 +12,20 @@
 
 namespace raftkit::assembly {
 
-/// Checks that this member and those that answer are no quorum. It blocks for a second for each URL
-/// that is silent. Errors: invalid_option · those of the log.
-[[nodiscard]] Result<void> check_quorum_is_lost(LogStorage& log_store,
-                                                const Identity& identity,
-                                                StartPort& port);
+/// Returns the URLs of members with which this one has a quorum, or none. A member that refuses the
+/// question counts, and an empty one does not. It blocks for a second for each URL that is silent.
+[[nodiscard]] std::vector<std::string> find_quorum(const Membership& known,
+                                                   const Identity& identity,
+                                                   StartPort& port);
+
+/// Returns whether this start forms a new cluster, by --force-new-cluster or by a planned recovery.
+/// It drops the plan if the old cluster has a quorum. Errors: invalid_option, if the flag would
+/// split such a cluster · those of the log and of Disk.
+[[nodiscard]] Result<bool> may_split(storage::Disk& disk,
+                                     LogStorage& log_store,
+                                     const Identity& identity,
+                                     const LaunchOptions& launch,
+                                     StartPort& port);
 
 /// Makes the member the only one in `log_store`, and gives `identity` a new cluster ID, also on
 /// disk. Errors: those of
@@ -31,9 +40,5 @@ namespace raftkit::assembly {
 [[nodiscard]] Result<void> plan_recovery(storage::Disk& disk,
                                          const std::string& data_directory,
                                          Index last);
-/// The plan is void if the log has grown since, because the member has had a leader then.
-[[nodiscard]] bool is_recovery_planned(storage::Disk& disk,
-                                       const std::string& data_directory,
-                                       LogStorage& log_store);
 
 }  // namespace raftkit::assembly

@@ -296,13 +296,10 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
             assembly::check_log_is_begun(*log_store_, path_of(*log_kind_), path("identity"));
         !used)
       return used;
-    if (!options_.member.force_new_cluster &&
-        !assembly::is_recovery_planned(disk_, options_.member.data_dir, *log_store_))
+    const auto splits = assembly::may_split(disk_, *log_store_, *identity_, options_, *port());
+    if (!splits) return splits.error();
+    if (!*splits)
       return assembly::check_not_alone(*identity_, options_.member, *log_store_, {GroupId{}});
-    if (options_.member.force_new_cluster && !options_.may_split_cluster) {
-      if (auto lost = assembly::check_quorum_is_lost(*log_store_, *identity_, *port()); !lost)
-        return lost;
-    }
     const bool has_sessions = instance_->state_machine().clock_of_sessions() != nullptr;
     return assembly::force_new_cluster(disk_, *log_store_, *identity_, has_sessions, options_);
   }

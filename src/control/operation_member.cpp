@@ -235,7 +235,8 @@ Operation::Outcome Operation::recover() {
   return done(planned,
               subject +
                   " at its next start, and stops now. Start it again, unless its service manager "
-                  "does. To cancel the recovery, delete " +
+                  "does. It returns to its cluster instead if that has a quorum by then. To cancel "
+                  "the recovery, delete " +
                   target_.data_directory + "/member/recover first." + others);
 }
 
