@@ -229,6 +229,10 @@ struct NodeOptions {
   /// after a restart. It then reports NodeStatus::has_verdict instead of a failure. A host with a
   /// placement sets this for its replicas.
   bool wait_with_verdict = false;
+  /// The group's first election waits until all initial data members run. Otherwise a quorum of
+  /// them begins, and a late one and one that has lost its directory can begin again without the
+  /// writes. launch() sets this. It has no effect once the group has begun.
+  bool await_all_founders = false;
 
   /// @}
 

@@ -264,7 +264,7 @@ void Driver::receive(Envelope envelope, StoreId store) {
   if (is_fenced(envelope.from, envelope.term)) return;
   metrics_.add(CounterMetric::messages_received, 1);
   if (life_.is_stopping()) heard_at_ = now_;
-  if (!reports_.admit(envelope) || withholds(envelope)) return;
+  if (!reports_.admit(envelope) || withholds(envelope) || awaits_founders(envelope)) return;
   if (repairs_.receive(envelope)) return;
   if (probation_.verdict() && probation_.bars(envelope.message)) return;
   if (const auto* vote = std::get_if<VoteResponse>(&envelope.message); vote && !counts_vote(*vote))

@@ -22,6 +22,7 @@
 #include "driver/log/log_retention.hpp"
 #include "driver/log/writes.hpp"
 #include "driver/peers/contacts.hpp"
+#include "driver/peers/founders_roll.hpp"
 #include "driver/peers/outgoing.hpp"
 #include "driver/peers/strangers.hpp"
 #include "driver/ports.hpp"
@@ -250,6 +251,7 @@ class Driver final : public DriverState,
   bool step(Envelope&& envelope);
   /// Returns whether the message is not for the core, because of a promise or a blocked leader.
   [[nodiscard]] bool withholds(const Envelope& envelope);
+  [[nodiscard]] bool awaits_founders(const Envelope& envelope);
   void on_forwarded(Envelope& envelope);
   /// For the reads that come next. A process that was stopped meanwhile finds its lease over.
   void check_lease() {
@@ -335,6 +337,7 @@ class Driver final : public DriverState,
                            *this,
                            ports_}};
   PayloadLimits payload_limits_{*this, {proposals_, outgoing_, reports_, retention_, ports_}};
+  FoundersRoll founders_;
   Failover failover_{
       *this, {node_, promise_, proposals_, handover_, reports_, retention_, probation_, ports_}};
   std::vector<Transfer> transfers_;

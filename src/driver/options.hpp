@@ -51,6 +51,7 @@ struct DriverOptions {
   std::uint32_t tick_milliseconds = 100;
   bool withdraws_verdict = false;
   bool waits_with_verdict = false;
+  bool awaits_all_founders = false;
   Timekeeper* clock = nullptr;  ///< null if the commands carry no time; it outlives the driver
 
   [[nodiscard]] std::optional<std::uint32_t> lowest_hold() const {

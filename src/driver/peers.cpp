@@ -186,4 +186,16 @@ void Driver::send_after_write(std::vector<Envelope>& envelopes) {
     step(std::move(*at));
 }
 
+/// A log that is compacted to its end has no entries either, but its members have published
+/// themselves.
+bool Driver::awaits_founders(const Envelope& envelope) {
+  const bool is_vote = std::holds_alternative<VoteRequest>(envelope.message) ||
+                       std::holds_alternative<VoteResponse>(envelope.message);
+  if (!is_vote || !options_.awaits_all_founders) return false;
+  const RaftStatus log = status();
+  const auto has_run = [](const Member& each) { return each.store != StoreId{0}; };
+  return log.first > log.last && std::ranges::none_of(membership()->members, has_run) &&
+         founders_.bars(envelope, *membership(), last_entry());
+}
+
 }  // namespace raftkit::driver
