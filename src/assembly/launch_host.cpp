@@ -156,27 +156,12 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     return found->id;
   }
 
-  /// Returns whether the options of a founder now describe another founding than its first ones.
-  [[nodiscard]] bool has_other_plan(const assembly::Identity& stored) const {
-    const config::MemberOptions& member = options_.member;
-    if (stored.founders.empty()) return false;
-    if (assembly::is_joining(member)) return true;
-    const placement::ServiceMark proven =
-        assembly::proven_part(setup_.service, disk_, stored, member);
-    return !assembly::is_cluster_implied(member) &&
-           (proven.token == 0 ||
-            (setup_.service.backup != 0 && setup_.service.backup != proven.backup));
-  }
-
   /// Until a host has had a list or a replica, its identity is only a guess.
   Result<void> maybe_forget_identity() {
     if (!identity_ || !identity_->is_host || !can_ask()) return {};
     const auto is_blank = directory().is_blank();
     if (!is_blank) return is_blank.error();
-    if (!*is_blank || !(has_other_plan(*identity_) ||
-                        placement::has_other_cluster(identity_->cluster,
-                                                     assembly::find_hosts(addresses_, *port()))))
-      return {};
+    if (!*is_blank) return {};
     identity_.reset();
     return disk_.remove_file(path("identity"));
   }
