@@ -96,6 +96,9 @@ struct MemberOptions {
   TlsOptions status_tls = {};
   /// What complete() has put into `initial_cluster`, because that was not given.
   std::string implied_cluster = {};
+  /// The name of the program. A directory with data refuses another name, and so does a placed
+  /// cluster at a new host. If it is empty, the name under which the program was called counts.
+  std::string program_name = {};
 
   /// Whole heartbeat intervals in an election timeout, at least 5 if validate() agrees.
   [[nodiscard]] std::uint64_t election_timeout_ticks() const {

@@ -54,8 +54,8 @@ struct PlacementOptions {
   /// command line. If none answers, only a host that --initial-cluster names founds one. Any host
   /// looks there while it is out of touch.
   std::string find_hosts = {};
-  /// The name of the service. A new host joins only a cluster with the same name. If it is empty,
-  /// the name of the program's file counts.
+  /// The name of the service. A new host joins only a cluster with the same name.
+  /// MemberOptions::program_name takes precedence, and says what counts without either.
   std::string program_name = {};
 
   /// Checks the options, and changes none.
@@ -63,9 +63,8 @@ struct PlacementOptions {
   /// Errors:
   /// - invalid_option: The message names the field, its value and the bound.
   [[nodiscard]] Result<void> validate() const;
-  /// Adds --zone, --machine, --replace-after, --max-moves, --max-disk-use, --find-hosts and
-  /// --program-name to a program's own table. The start_program() that takes HostLaunchOptions does
-  /// that by itself.
+  /// Adds --zone, --machine, --replace-after, --max-moves, --max-disk-use and --find-hosts to a
+  /// program's own table. The start_program() that takes HostLaunchOptions does that by itself.
   void add_flags(config::OptionTable& table);
 };
 

@@ -13,7 +13,8 @@ endforeach()
 raftkit_layer(assembly
   SOURCES admission.cpp advertised_urls.cpp backup_task.cpp consent.cpp data_directory.cpp first_start.cpp forced_cluster.cpp
           host_directory.cpp host_search.cpp identity.cpp initialisation.cpp launch.cpp launch_host.cpp listen.cpp listen_probe.cpp
-          log_kinds.cpp log_place.cpp placed_host.cpp program.cpp seeding.cpp service_manager_posix.cpp signal_backups.cpp
+          log_kinds.cpp log_place.cpp placed_host.cpp program.cpp program_record.cpp
+          seeding.cpp service_manager_posix.cpp signal_backups.cpp
           source_seed.cpp start_port.cpp supervisor.cpp witness.cpp
           ${service} ${placement} ${control}
   PUBLIC raftkit::runtime raftkit::config

@@ -67,13 +67,14 @@ std::vector<Member> take_founders(std::string_view& text) {
   return founders;
 }
 
-constexpr std::array<std::string_view, 11> kOurs = {"advertised",
+constexpr std::array<std::string_view, 12> kOurs = {"advertised",
                                                     "advertised.tmp",
                                                     "identity",
                                                     "identity.tmp",
                                                     "lock",
                                                     "log",
                                                     "groups",
+                                                    "program",
                                                     "restored",
                                                     "snapshots",
                                                     "state",

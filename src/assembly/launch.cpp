@@ -16,6 +16,7 @@
 #include "assembly/startup.hpp"
 #include "assembly/witness.hpp"
 #include "base/no_throw.hpp"
+#include "driver/recovery.hpp"
 
 namespace raftkit {
 
@@ -220,6 +221,9 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
     auto log_store = open_log();
     if (!log_store) return with_remedy(log_store.error());
     log_store_ = *std::move(log_store);
+    if (auto own = is_offline_ ? Result<void>() : check_program([this] { return has_data(); });
+        !own)
+      return own;
     auto snapshots = storage::open_file_snapshot_store(disk_, path("snapshots"));
     if (!snapshots) return with_remedy(snapshots.error());
     snapshots_ = *std::move(snapshots);
@@ -240,6 +244,13 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
     instance_->state_machine_ = *std::move(state_machine);
     if (auto checked = check_kind(); !checked) return checked;
     return maybe_unpack_snapshots();
+  }
+
+  [[nodiscard]] Result<bool> has_data() const {
+    if (!identity_) return false;
+    // The recovery deals with a damaged log.
+    const auto loaded = log_store_->load({});
+    return !loaded || (*loaded && loaded->value().last > driver::kBootstrap.index);
   }
 
   Result<void> maybe_unpack_snapshots() {

@@ -281,6 +281,11 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   }
 
   Result<HostParts> open_directory() {
+    const auto has_data = [this]() -> Result<bool> {
+      if (is_new_ || !identity_->is_host) return !is_new_;
+      return directory().is_blank().transform(std::logical_not());
+    };
+    if (auto own = check_program(has_data); !own) return std::move(own).error();
     auto parts = directory().open(*identity_);
     if (!parts) return parts;
     if (auto checked = check_not_alone(*parts->log); !checked) return std::move(checked).error();

@@ -1,10 +1,8 @@
-// What /proc tells about the machine and the process. Without it the results are empty.
+// What /proc tells about the machine. Without it the result is empty.
 #pragma once
 
-#include <filesystem>
 #include <fstream>
 #include <string>
-#include <system_error>
 
 namespace raftkit::assembly {
 
@@ -14,11 +12,6 @@ namespace raftkit::assembly {
   std::string id;
   std::ifstream("/proc/sys/kernel/random/boot_id") >> id;
   return id;
-}
-
-[[nodiscard]] inline std::string program_file_name() {
-  std::error_code unknown;
-  return std::filesystem::read_symlink("/proc/self/exe", unknown).filename();
 }
 
 }  // namespace raftkit::assembly

@@ -7,7 +7,6 @@
 
 #include "assembly/data_directory.hpp"
 #include "assembly/first_start.hpp"
-#include "assembly/own_system_posix.hpp"
 #include "base/no_throw.hpp"
 #include "base/records.hpp"
 #include "config/digest.hpp"
@@ -67,12 +66,6 @@ void PlacementOptions::add_flags(config::OptionTable& table) {
                      "of them. A new host joins the cluster that answers there.",
              .is_replaceable = true},
             config::bind_plain(find_hosts));
-  table.add({.name = "program-name",
-             .group = "Placement",
-             .help = "Name of the service. A new host joins only a cluster with the same name.",
-             .default_text = "the name of the program's file",
-             .is_replaceable = true},
-            config::bind_plain(program_name));
 }
 
 namespace assembly {
@@ -292,9 +285,7 @@ Result<void> add_identity_files(storage::Disk& disk,
 
 placement::ServiceMark mark_of(storage::Disk& disk, const HostLaunchOptions& options) {
   const config::MemberOptions& member = options.member;
-  placement::ServiceMark mark{digest_of(member.initial_cluster_token),
-                              options.placement.value().program_name};
-  if (mark.program.empty()) mark.program = program_file_name();
+  placement::ServiceMark mark{digest_of(member.initial_cluster_token), member.program_name};
   if (!member.initial_backup.empty())
     mark.backup = digest_of_backup(disk, member.initial_backup + placement::kManifestName);
   return mark;

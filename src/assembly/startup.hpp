@@ -21,11 +21,13 @@
 #include "assembly/data_directory.hpp"
 #include "assembly/identity.hpp"
 #include "assembly/listen_probe.hpp"
+#include "assembly/program_record.hpp"
 #include "assembly/start_port.hpp"
 #include "base/no_throw.hpp"
 #include "base/text/text.hpp"
 #include "config/guards.hpp"
 #include "control/control.hpp"
+#include "control/local_socket.hpp"
 
 namespace raftkit::assembly {
 
@@ -47,6 +49,11 @@ class Startup {
   explicit Startup(Options options) : options_(std::move(options)), disk_(choose_disk()) {
     if (!options_.log_sink) options_.log_sink = null_log_sink();
     events_ = std::make_shared<control::RecentEvents>(options_.log_sink);
+    std::string& name = options_.member.program_name;
+    if constexpr (requires { options_.placement; }) {
+      if (name.empty() && options_.placement) name = options_.placement->program_name;
+    }
+    if (name.empty()) name = control::program_name();
   }
 
   /// Checks the options and the peer port, locks the data directory, and prepares TLS.
@@ -78,6 +85,14 @@ class Startup {
     auto lock = lock_directory(disk_, options_.member.data_dir, *options_.log_sink);
     if (!lock) return std::move(lock).error();
     lock_ = *std::move(lock);
+    return {};
+  }
+
+  /// It must come before the state machine is opened.
+  Result<void> check_program(const std::function<Result<bool>()>& has_data) {
+    auto later = ProgramRecord(disk_, options_.member).review(has_data);
+    if (!later) return std::move(later).error();
+    on_ready_ = *std::move(later);
     return {};
   }
 
@@ -153,12 +168,14 @@ class Startup {
                                            self.peer_urls,
                                            options_.program_version,
                                            max_disk_use};
-    return {&engine,
-            self,
-            options_.member.data_dir,
-            options_.control,
-            events_,
-            std::make_shared<control::Vitals>(options_.member, sources)};
+    control::Target target{&engine,
+                           self,
+                           options_.member.data_dir,
+                           options_.control,
+                           events_,
+                           std::make_shared<control::Vitals>(options_.member, sources)};
+    target.on_ready = on_ready_;
+    return target;
   }
 
   [[nodiscard]] Consent consent_to(const char* option) const {
@@ -187,6 +204,7 @@ class Startup {
   bool is_new_ = false;  // the identity comes from the options, not from stored or seeded data
   bool announces_move_ = false;
   std::function<std::string()> greet_;
+  std::function<void()> on_ready_;
   bool opens_peer_port_ = options_.tunnel == nullptr;
 
  private:

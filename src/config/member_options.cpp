@@ -72,6 +72,14 @@ void add_snapshots_and_timing(OptionTable& table, MemberOptions& options) {
                      "that it exits, because its disk is failing. 0 forbids automatic repairs.",
              .is_replaceable = true},
             bind(options.max_repairs));
+  table.add(
+      {.name = "program-name",
+       .group = "Member",
+       .help = "Name of this program. A data directory refuses a program with another name, so "
+               "give a renamed program its old one.",
+       .default_text = "the program's own name",
+       .is_replaceable = true},
+      bind_plain(options.program_name));
   table.add({.name = "heartbeat-interval",
              .group = "Member",
              .help = "Interval at which the leader sends heartbeats.",

@@ -47,7 +47,7 @@ void Control::start_thread() {
 
 void Control::start(Target target) {
   vitals_ = target.vitals;
-  if (!target.options.is_enabled && !port_ && supervisor_ == nullptr) return;
+  if (!target.options.is_enabled && !port_ && supervisor_ == nullptr && !target.on_ready) return;
   target.readiness =
       std::make_shared<Readiness>(target.host != nullptr && target.host->stored_groups().empty());
   const auto attempt = [&](const auto& step) {
@@ -68,7 +68,7 @@ void Control::start(Target target) {
   if (port_) port_->attach(target);
   if (target.options.is_enabled) attempt([&] { return open_socket(target.data_directory); });
   keep_up(target);
-  if (supervisor_ != nullptr) report_start(target);
+  if (supervisor_ != nullptr || target.on_ready) report_start(target);
   attempt([this] {
     start_thread();
     return Result<void>();
@@ -80,16 +80,19 @@ void Control::start(Target target) {
 void Control::report_start(const Target& target) {
   const auto is_ready = std::make_shared<std::atomic<bool>>(false);
   target.engine->in_strand({nullptr, [target, is_ready, weak = std::weak_ptr(supervisor_)] {
-                              const auto supervisor = weak.lock();
-                              if (supervisor == nullptr || target.engine->is_finished()) return;
+                              if (target.engine->is_finished()) return;
                               const auto wait = target.make_report().start;
                               *is_ready = !wait;
+                              const auto supervisor = weak.lock();
+                              if (supervisor == nullptr) return;
                               wait ? supervisor->starting(wait->text, wait->may_progress)
                                    : supervisor->ready(target.engine->strand());
                             }});
   start_timer_.expires_after(std::chrono::milliseconds(250));
   start_timer_.async_wait([this, target, is_ready](error_code cancelled) {
-    if (!cancelled && !*is_ready) report_start(target);
+    if (cancelled) return;
+    if (!*is_ready) return report_start(target);
+    if (target.on_ready) target.on_ready();
   });
 }
 

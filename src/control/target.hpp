@@ -26,6 +26,8 @@ struct Target {
   std::function<Result<void>(Index last)> plan_recovery = {};
   std::function<bool()> has_failed = {};      ///< Any thread may call it.
   std::shared_ptr<Readiness> readiness = {};  ///< Control::start() sets it.
+  /// Runs once on the thread of Control, when the start has served. It may be empty, and may block.
+  std::function<void()> on_ready = {};
 
   /// Wakes no group. Only the engine's strand may call it.
   [[nodiscard]] HostReport make_report() const;

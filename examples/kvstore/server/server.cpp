@@ -406,6 +406,7 @@ raftkit::LaunchOptions common_launch_options(const ServerOptions& options,
       raftkit::make_expiry_sink(metrics, "kvstore", "peer");
   launch.attributes[kLevelAttribute] = std::to_string(number_of(kLastAttributeLevel));
   launch.program_version = number_of(kNewestLevel);
+  if (launch.member.program_name.empty()) launch.member.program_name = "kvstore";
   launch.admin_tool = "etcdctl";
   launch.may_split_cluster = true;
   launch.control.permit = [](std::string_view command) -> raftkit::Result<void> {
