@@ -119,6 +119,8 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   Result<void> choose_role() {
     config::MemberOptions& member = options_.member;
     setup_.service = assembly::mark_of(disk_, options_);
+    if (member.initial_cluster_token != config::MemberOptions().initial_cluster_token)
+      setup_.given_token = setup_.service.token;
     greet_ = [greeter = greeter_] {
       const placement::Placement* attached = *greeter;
       return (attached == nullptr ? placement::Greeting{placement::Greeting::Stage::starting}

@@ -100,6 +100,7 @@ HostReport Agent::make_report() {
   report.replicas = site_.rules().replicas;
   if (site_.has_right_range()) report.range = site_.rules().range;
   report.service = site_.setup().proven;
+  report.given_token = site_.setup().given_token;
   report.origin = site_.origin();
   report.disk = disk_.use_of(report.stored);
   report.has_backup = !site_.setup().backup.empty();

@@ -102,7 +102,8 @@ struct HostReport {
   std::uint64_t origin = 0;                ///< that it has taken from a list
   std::optional<DiskUse> disk = {};
   std::optional<GroupRange> range = {};
-  ServiceMark service = {};  ///< as Setup::proven
+  ServiceMark service = {};       ///< as Setup::proven
+  std::uint64_t given_token = 0;  ///< as Setup::given_token; 0 from raftkit 0.8.0
 
   static auto fields(auto& self) {
     return std::tie(self.self,
@@ -118,7 +119,8 @@ struct HostReport {
                     self.origin,
                     self.disk,
                     self.range,
-                    self.service);
+                    self.service,
+                    self.given_token);
   }
 };
 

@@ -98,17 +98,20 @@ void Planner::review_origin() {
   }
 }
 
-/// A list of an earlier release has no mark, and a program may get a new name.
+/// A list of an earlier release has no mark, and all hosts may get a new name or token.
 void Planner::review_service() {
   ServiceMark mark = list_.service;
   std::set<std::string> programs;
+  std::set<std::uint64_t> tokens;
   for (const NodeId host : active_) {
     const std::optional<HostReport>& report = survey_.hosts.at(host).report;
     const ServiceMark own = report ? report->service : ServiceMark();
     if (mark.token == 0) mark.token = own.token;
     if (mark.backup == 0) mark.backup = own.backup;
     programs.insert(own.program);
+    tokens.insert(report ? report->given_token : 0);
   }
+  if (tokens.size() == 1 && *tokens.begin() != 0) mark.token = *tokens.begin();
   if (programs.size() == 1 && !programs.begin()->empty()) mark.program = *programs.begin();
   if (mark != list_.service) plan_.change.service = mark;
 }

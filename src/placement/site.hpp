@@ -48,10 +48,11 @@ struct Setup {
   std::function<Result<void>(GroupRange)> store_range = {};  ///< may block
   /// Hosts with the same text here run on one machine. It may be empty.
   std::string kernel = {};
-  ServiceMark service = {};   ///< by this host's options
-  ServiceMark proven = {};    ///< the parts of it that are sure to be the cluster's
-  bool founds_alone = false;  ///< by its options, even if it has joined
-  bool has_listened = false;  ///< for the calls of a cluster, before this first start
+  ServiceMark service = {};       ///< by this host's options
+  ServiceMark proven = {};        ///< the parts of it that are sure to be the cluster's
+  std::uint64_t given_token = 0;  ///< `service.token`, unless that is the default
+  bool founds_alone = false;      ///< by its options, even if it has joined
+  bool has_listened = false;      ///< for the calls of a cluster, before this first start
   /// The hosts' IDs and URLs from the last list. A group's own record of them may be older.
   HostList addresses = {};
   std::function<Result<void>(const HostList&)> store_addresses = {};  ///< may block
