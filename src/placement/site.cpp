@@ -67,9 +67,17 @@ void Site::tick() {
 void Site::stop_if_clone() {
   const auto& clone = links().clone();
   if (!clone || clone->refusal.by != PeerReport::By::peer) return;
-  // The one at the listed address is the original, whatever a single peer says.
+  // This host's copy of the addresses may be older than a move, so a majority overrules it.
   const auto own = addresses_.hosts.find(id());
-  if ((own != addresses_.hosts.end() && own->second.member.peer_urls == self_.member.peer_urls) ||
+  const bool is_listed =
+      own != addresses_.hosts.end() && own->second.member.peer_urls == self_.member.peer_urls;
+  const auto refuses = [this](NodeId host) {
+    const auto failure = links().outage_of(host).report;
+    return failure && failure->by == PeerReport::By::peer &&
+           failure->error == Errc::duplicate_member;
+  };
+  const std::vector<NodeId> others = without(peers(), id());
+  if ((is_listed && 2 * std::ranges::count_if(others, refuses) <= std::ssize(others)) ||
       std::exchange(is_clone_, true))
     return;
   with_files([this, error = clone->refusal.error] {
