@@ -123,8 +123,10 @@ void ClusterView::take(Reports&& reports, const ClusterView* earlier) {
     if (earlier != nullptr && earlier->groups.contains(id))
       group.goal = std::min(group.goal, earlier->groups.at(id).goal);
   }
-  for (const auto& [id, host] : hosts) {
+  for (auto& [id, host] : hosts) {
     if (host.shows_life && !host.is_reached) one_way.push_back(id);
+    // Before there is a list, the other hosts are founders, which no group uses yet.
+    if (placement && placed.hosts.empty() && host.refusal() != nullptr) host.is_used = true;
   }
   // The link to a member that was removed lasts for a while.
   std::erase_if(hosts, [this](const auto& each) {
