@@ -175,6 +175,7 @@ placement::Setup VirtualHost::make_setup() {
   };
   setup.kernel = kernel;
   setup.service = setup.proven = service;
+  setup.given_token = given_token;
   setup.accepted_range = accepted_range;
   setup.store_range = [this](const placement::GroupRange& range) {
     accepted_range = range;

@@ -117,6 +117,7 @@ class VirtualHost {
   Troubles troubles;
   std::string kernel;
   placement::ServiceMark service = {1, "counter"};
+  std::uint64_t given_token = 0;
   std::optional<placement::GroupRange> accepted_range;  ///< as if it were on the disk
   std::vector<GroupId> set_aside;
   std::vector<GroupId> measured;  ///< each group whose size the placement has asked for

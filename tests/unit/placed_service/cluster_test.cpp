@@ -401,4 +401,53 @@ TEST_CASE("A host on a copy of a running host's directory stops, and never start
   count_to(cluster[2], 3);
 }
 
+TEST_CASE("A founder that has first started under a wrong name founds after its correction",
+          "[founding]") {
+  Cluster cluster(3);
+  cluster.placement.find_hosts = cluster.places.url(0);
+  cluster.add(0);
+  cluster.add(1);
+  HostLaunchOptions misnamed = cluster.placed(2);
+  misnamed.member.name += ".example.com";
+  cluster.start(2, misnamed);
+  cluster.stop(2);
+
+  count_to(cluster.add(2), 1);
+}
+
+TEST_CASE("The old machine of a moved host stops", "[founding]") {
+  Cluster cluster(3);
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster.add(each);
+  count_to(cluster[0], 1);
+  wait_until([&] { return must(cluster[0].cluster_status()).waiting.empty(); });
+  cluster.stop(2);
+  std::filesystem::copy(cluster.places.directory(2),
+                        cluster.places.directory(3),
+                        std::filesystem::copy_options::recursive);
+  count_to(cluster.add(3), 2);
+  wait_until(
+      [&] { return cluster.listed(3).member.peer_urls == std::vector{cluster.places.url(3)}; });
+  std::atomic<bool> has_failed = false;
+
+  cluster.start(2, cluster.placed(2), {.on_failure = [&](const Error&) { has_failed = true; }});
+
+  wait_until([&] { return has_failed.load(); });
+  count_to(cluster[3], 3);
+}
+
+TEST_CASE("A host with data refuses another program", "[founding]") {
+  Cluster cluster(1);
+  cluster.placement.program_name = "orders";
+  count_to(cluster.add(0), 1);
+  cluster.stop(0);
+
+  cluster.placement.program_name = "billing";
+  HostLaunchOptions renamed = cluster.placed(0);
+  CHECK_THAT(message_of(Service::start(renamed)), Catch::Contains("--program-name"));
+
+  renamed.member.program_name = "orders";
+  count_to(cluster.start(0, renamed), 2);
+}
+
 }  // namespace raftkit::test::placed

@@ -206,8 +206,17 @@ TEST_CASE("A new host of another service is not listed, and one that has joined 
     count_to(host.start(), 2 + each);
     cluster.pass(seconds(10));
   }
-  // The name follows the hosts, and the token stays.
+  // The name follows the hosts. A token that is only the default does not.
   CHECK(cluster[0].placement().list()->service == placement::ServiceMark{1, other.program});
+
+  for (std::size_t each = 0; each < 3; ++each) {
+    CHECK(cluster[0].placement().list()->service.token == 1);
+    cluster[each].stop();
+    cluster[each].given_token = 3;
+    count_to(cluster[each].start(), 5 + static_cast<int>(each));
+    cluster.pass(seconds(10));
+  }
+  CHECK(cluster[0].placement().list()->service.token == 3);
 }
 
 }  // namespace raftkit::test::founding

@@ -1,0 +1,157 @@
+// The decisions of a start, against scripted peers and in virtual time.
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <catch2/catch.hpp>
+
+#include "assembly/first_start.hpp"
+#include "assembly/forced_cluster.hpp"
+#include "assembly/host_search.hpp"
+#include "support/results.hpp"
+
+namespace raftkit::assembly::start_rules_test {
+
+namespace {
+
+std::string url(std::uint64_t number) {
+  return "http://10.0.0." + std::to_string(number) + ":2380";
+}
+
+class ScriptedPort final : public StartPort {
+ public:
+  [[nodiscard]] Result<RemoteCluster> ask(const std::string& asked,
+                                          std::chrono::milliseconds timeout,
+                                          const std::string& /*address*/) override {
+    if (answers.contains(asked)) return answers.at(asked);
+    wait(timeout);
+    return Errc::peer_unreachable;
+  }
+  [[nodiscard]] std::vector<std::string> look_up(const std::string& name) override {
+    return {name};
+  }
+  [[nodiscard]] bool has_tunnel() const override { return false; }
+  [[nodiscard]] Result<std::optional<Caller>> listen() override { return caller; }
+  [[nodiscard]] Time now() const override { return now_; }
+  void wait(std::chrono::milliseconds time) override { now_ += time; }
+
+  std::map<std::string, Result<RemoteCluster>> answers;
+  std::optional<Caller> caller;
+
+ private:
+  Time now_;
+};
+
+/// Returns the options of member 1 among `founders`.
+config::MemberOptions options_of(std::uint64_t founders) {
+  config::MemberOptions options{.name = "m1"};
+  options.listen_peer_urls = config::parse_url_list(url(1)).value();
+  options.initial_advertise_peer_urls = options.listen_peer_urls;
+  options.initial_cluster.clear();
+  for (std::uint64_t each = 1; each <= founders; ++each)
+    options.initial_cluster += "m" + std::to_string(each) + "=" + url(each) + ",";
+  return options;
+}
+
+/// What the peer port of member 2 or 3 says.
+enum class Peer {
+  silent,
+  refusing,
+  empty,          ///< a founder of the same cluster
+  founded,        ///< The same cluster has begun, and has never seen member 1.
+  knowing,        ///< The same cluster has seen member 1 run.
+  other_empty,    ///< a founder with another token
+  other_founded,  ///< such as a recovered member
+};
+
+struct Three {
+  Three(Peer second, Peer third) {
+    script(2, second);
+    script(3, third);
+  }
+
+  void script(std::uint64_t number, Peer peer) {
+    if (peer == Peer::silent) return;
+    const bool is_other = peer == Peer::other_empty || peer == Peer::other_founded;
+    RemoteCluster answer{is_other ? ClusterId{7} : plan.identity.cluster, *plan.membership};
+    for (Member& each : answer.membership.members) {
+      const bool has_run = each.id == plan.identity.member
+                               ? peer == Peer::knowing
+                               : peer != Peer::empty && peer != Peer::other_empty;
+      if (has_run) each.name = "named";
+    }
+    port.answers.emplace(
+        url(number),
+        peer == Peer::refusing ? Result<RemoteCluster>(Errc::protocol_mismatch) : answer);
+  }
+
+  ScriptedPort port;
+  FirstStart plan = plan_to_found(options_of(3), {}, port).value();
+};
+
+}  // namespace
+
+TEST_CASE("An empty member founds only while no other history answers", "[assembly]") {
+  const auto [second, third, refusal] = GENERATE(table<Peer, Peer, error_code>({
+      {Peer::silent, Peer::silent, {}},
+      {Peer::empty, Peer::refusing, {}},
+      {Peer::other_empty, Peer::empty, {}},
+      {Peer::founded, Peer::silent, {}},
+      {Peer::other_founded, Peer::founded, {}},
+      {Peer::other_founded, Peer::silent, Errc::cluster_mismatch},
+      {Peer::other_founded, Peer::empty, Errc::cluster_mismatch},
+      {Peer::empty, Peer::other_founded, Errc::cluster_mismatch},
+      {Peer::knowing, Peer::silent, Errc::store_mismatch},
+      {Peer::empty, Peer::knowing, Errc::store_mismatch},
+  }));
+  CAPTURE(second, third);
+  Three cluster(second, third);
+
+  CHECK(check_founder(cluster.plan, "/data/member", cluster.port).error().code() == refusal);
+}
+
+TEST_CASE("A split counts the peers that have the data or refuse the question", "[assembly]") {
+  const auto [second, third, has_quorum] = GENERATE(table<Peer, Peer, bool>({
+      {Peer::silent, Peer::silent, false},
+      {Peer::empty, Peer::empty, false},
+      {Peer::other_founded, Peer::silent, false},
+      {Peer::silent, Peer::knowing, true},
+      {Peer::refusing, Peer::silent, true},
+  }));
+  CAPTURE(second, third);
+  Three cluster(second, third);
+
+  CHECK(find_quorum(*cluster.plan.membership, cluster.plan.identity, cluster.port).empty() !=
+        has_quorum);
+}
+
+TEST_CASE("A lone founder that its cluster calls needs another token to found", "[assembly]") {
+  config::MemberOptions options = options_of(1);
+  ScriptedPort port;
+  LogSink& log = *null_log_sink();
+  CHECK(check_nobody_calls(options, port, log).has_value());
+
+  const Identity own = plan_to_found(options, {}, port).value().identity;
+  port.caller = Caller{own.cluster, {url(2)}, own.member};
+  CHECK_THAT(test::message_of(check_nobody_calls(options, port, log)),
+             Catch::Contains(url(2)) && Catch::Contains("another --initial-cluster-token"));
+
+  options.initial_cluster_token = "second";
+  CHECK(check_nobody_calls(options, port, log).has_value());
+}
+
+TEST_CASE("A lone founder of a placed cluster joins the host that calls it", "[assembly]") {
+  ScriptedPort port;
+  const auto find = [&] { return find_cluster(options_of(1), {}, {}, port, *null_log_sink()); };
+  CHECK(find().value().has_listened);
+  CHECK_FALSE(find().value().id.has_value());
+
+  port.caller = Caller{ClusterId{7}, {url(2)}};
+  CHECK(find().error() == Errc::cluster_mismatch);
+
+  port.answers.emplace(url(2), RemoteCluster{ClusterId{7}, {}, NodeId{2}, {url(2)}});
+  CHECK(find().value().id == ClusterId{7});
+}
+
+}  // namespace raftkit::assembly::start_rules_test
