@@ -10,6 +10,12 @@ namespace {
 
 /// Node 1 among three founders.
 struct Founder {
+  Founder() {
+    founders.voters = {NodeId{1}, NodeId{2}, NodeId{3}};
+    for (const NodeId each : founders.voters)
+      founders.members.push_back({each});
+  }
+
   bool bars(std::uint64_t from, Message message) {
     Envelope envelope;
     envelope.from = NodeId{from};
@@ -18,8 +24,7 @@ struct Founder {
     return roll.bars(envelope, founders, kBootstrap);
   }
 
-  Membership founders{.voters = {NodeId{1}, NodeId{2}, NodeId{3}},
-                      .members = {{NodeId{1}}, {NodeId{2}}, {NodeId{3}}}};
+  Membership founders;
   FoundersRoll roll;
 };
 
