@@ -254,8 +254,14 @@ HttpResponse refusal(const Error& why, const LocalIdentity& self, VersionRange s
 
 Result<Welcome> read_welcome(const HttpResponse& response, const Hello& hello) {
   const std::string_view error = response.headers.find(kError);
-  if (!error.empty())
-    return Error(errc_named(error, Errc::protocol_mismatch), sanitized(response.body));
+  if (!error.empty()) {
+    const Errc code = errc_named(error, Errc::protocol_mismatch);
+    // The member that was called runs, and doubts the caller. It must not pass for a stranger at a
+    // dead member's address.
+    const bool doubts_caller = code == Errc::member_mismatch && hello.to != hello.from &&
+                               response.headers.find(kFrom) == to_string(hello.to);
+    return Error(doubts_caller ? Errc::protocol_mismatch : code, sanitized(response.body));
+  }
   // This is how tls::Channel answers plain HTTP.
   if (response.status == 400 && response.body.starts_with("this port uses TLS")) {
     return Error(Errc::protocol_mismatch,

@@ -185,7 +185,7 @@ TEST_CASE("A host checks a caller's certificate against the URLs of that peer",
   caller->set_peers({host.get()});
   CHECK_NOTHROW(caller->await("the refusal", [&] {
     return caller->was_reported(
-        *host, PeerState::rejected, Errc::member_mismatch, PeerReport::By::peer);
+        *host, PeerState::rejected, Errc::protocol_mismatch, PeerReport::By::peer);
   }));
 
   host->set_peers({caller.get()});
