@@ -38,6 +38,10 @@
 # its disk is failing. 0 forbids automatic repairs.
 #max-repairs: 3
 
+# Name of this program. A data directory refuses a program with another name, so give a renamed
+# program its old one. Default: the program's own name.
+#program-name: ""
+
 # Interval at which the leader sends heartbeats. Unit: ms. Must be at least 1.
 #heartbeat-interval: 100
 

@@ -45,7 +45,8 @@ class ScriptedPort final : public StartPort {
 
 /// Returns the options of member 1 among `founders`.
 config::MemberOptions options_of(std::uint64_t founders) {
-  config::MemberOptions options{.name = "m1"};
+  config::MemberOptions options;
+  options.name = "m1";
   options.listen_peer_urls = config::parse_url_list(url(1)).value();
   options.initial_advertise_peer_urls = options.listen_peer_urls;
   options.initial_cluster.clear();
