@@ -158,12 +158,18 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     return found->id;
   }
 
-  /// Until a host has had a list or a replica, its identity is only a guess.
+  /// Until a host has had a list or a replica, its identity is only a guess. One that has joined
+  /// keeps it while nobody answers, unless it is now one of several founders, which await each
+  /// other.
   Result<void> maybe_forget_identity() {
     if (!identity_ || !identity_->is_host || !can_ask()) return {};
     const auto is_blank = directory().is_blank();
     if (!is_blank) return is_blank.error();
     if (!*is_blank) return {};
+    if (identity_->founders.empty() &&
+        (assembly::is_joining(options_.member) || setup_.founds_alone) &&
+        assembly::find_hosts(addresses_, *port()).empty())
+      return {};
     identity_.reset();
     return disk_.remove_file(path("identity"));
   }

@@ -258,7 +258,8 @@ Result<Welcome> read_welcome(const HttpResponse& response, const Hello& hello) {
     const Errc code = errc_named(error, Errc::protocol_mismatch);
     // The member that was called runs, and doubts the caller. It must not pass for a stranger at a
     // dead member's address.
-    const bool doubts_caller = code == Errc::member_mismatch && hello.to != hello.from &&
+    const bool doubts_caller = code == Errc::member_mismatch && hello.from != NodeId{} &&
+                               hello.to != hello.from &&
                                response.headers.find(kFrom) == to_string(hello.to);
     return Error(doubts_caller ? Errc::protocol_mismatch : code, sanitized(response.body));
   }
