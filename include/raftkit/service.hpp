@@ -863,6 +863,7 @@ class Service : public Replica {
   /// - no_leader, timed_out, peer_unreachable: A group has not given its state in ten attempts. The
   ///   message says whether BackupOptions::may_be_torn may help.
   /// - already_locked: Another backup is being written into `directory`.
+  /// - already_exists: `directory` has the backup of another cluster.
   /// - out_of_space, io_error: A file cannot be written.
   /// - Those of capture(), for any group.
   /// - not_supported: The Service has no PlacementOptions.

@@ -15,7 +15,7 @@ raftkit_layer(assembly
           host_directory.cpp host_search.cpp identity.cpp initialisation.cpp launch.cpp launch_host.cpp listen.cpp listen_probe.cpp
           log_kinds.cpp log_place.cpp placed_host.cpp program.cpp program_record.cpp
           seeding.cpp service_manager_posix.cpp signal_backups.cpp
-          source_seed.cpp start_port.cpp supervisor.cpp witness.cpp
+          source_seed.cpp start_port.cpp succession.cpp supervisor.cpp witness.cpp
           ${service} ${placement} ${control}
   PUBLIC raftkit::runtime raftkit::config
   PRIVATE raftkit::logging ${stores} raftkit::transport raftkit::wire $<BUILD_INTERFACE:RaftkitDependency::nlohmann_json>)

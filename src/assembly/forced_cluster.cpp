@@ -1,10 +1,8 @@
 #include "assembly/forced_cluster.hpp"
 
-#include <set>
-
 #include "assembly/data_directory.hpp"
+#include "assembly/succession.hpp"
 #include "base/text/text.hpp"
-#include "core/quorum.hpp"
 #include "driver/recovery.hpp"
 
 namespace raftkit::assembly {
@@ -34,34 +32,6 @@ Result<void> plan_recovery(storage::Disk& disk, const std::string& data_director
       disk, data_directory + kRecoveryPlan, std::as_bytes(std::span(text)));
 }
 
-/// This log may not know the present members, so the first answer says who they are. A witness
-/// alone proves no quorum, because it may refuse its vote to this member.
-std::vector<std::string> find_quorum(const Membership& known,
-                                     const Identity& identity,
-                                     StartPort& port) {
-  const auto ask = [&](const Member& member) -> std::optional<Membership> {
-    if (member.id == identity.member) return std::nullopt;
-    auto answer = port.members(member.peer_urls, std::chrono::seconds(1));
-    // A member that refuses this one's certificate may well serve with the others.
-    if (!answer && answer.error() == Errc::protocol_mismatch) return known;
-    if (!answer || answer->cluster != identity.cluster || !is_founded(*answer)) return std::nullopt;
-    return std::move(answer->membership);
-  };
-  for (const Member& first : known.members) {
-    const auto members = first.is_witness ? std::nullopt : ask(first);
-    if (!members) continue;
-    std::set<NodeId> running = {identity.member};
-    std::vector<std::string> urls;
-    for (const Member& each : members->members) {
-      if (!ask(each)) continue;
-      running.insert(each.id);
-      urls.push_back(each.peer_urls.front());
-    }
-    if (core::is_quorum(*members, [&](NodeId each) { return running.contains(each); })) return urls;
-  }
-  return {};
-}
-
 Result<bool> may_split(storage::Disk& disk,
                        LogStorage& log_store,
                        const Identity& identity,
@@ -70,11 +40,14 @@ Result<bool> may_split(storage::Disk& disk,
   const bool has_flag = launch.member.force_new_cluster;
   const std::string& directory = launch.member.data_dir;
   if (!has_flag && !is_recovery_planned(disk, directory, log_store)) return false;
-  if (has_flag && launch.may_split_cluster) return true;
   const auto known = driver::newest_membership(log_store, {});
   if (!known) return in_context("--force-new-cluster", known.error());
   const std::string quorum = config::join(find_quorum(**known, identity, port));
-  if (quorum.empty()) return true;
+  if (quorum.empty())
+    return record_recovery(disk, directory, identity.cluster, **known).transform([] {
+      return true;
+    });
+  if (has_flag && launch.may_split_cluster) return true;
   if (has_flag) {
     return Error(
         Errc::invalid_option,
@@ -113,7 +86,7 @@ Result<void> force_new_cluster(storage::Disk& disk,
   log.log(LogLevel::warn,
           "new_cluster_forced",
           "this member is now the only member of a new cluster; remove --force-new-cluster, "
-          "and never start the other members with their old data",
+          "and add the other members again with empty data directories",
           {{"cluster", to_string(identity.cluster)}});
   return {};
 }

@@ -12,15 +12,9 @@
 
 namespace raftkit::assembly {
 
-/// Returns the URLs of members with which this one has a quorum, or none. A member that refuses the
-/// question counts, and an empty one does not. It blocks for a second for each URL that is silent.
-[[nodiscard]] std::vector<std::string> find_quorum(const Membership& known,
-                                                   const Identity& identity,
-                                                   StartPort& port);
-
 /// Returns whether this start forms a new cluster, by --force-new-cluster or by a planned recovery.
-/// It drops the plan if the old cluster has a quorum. Errors: invalid_option, if the flag would
-/// split such a cluster · those of the log and of Disk.
+/// If the old cluster has no quorum, it records that as replaced, and otherwise it drops the plan.
+/// Errors: invalid_option, if the flag would split a quorum · those of the log and of Disk.
 [[nodiscard]] Result<bool> may_split(storage::Disk& disk,
                                      LogStorage& log_store,
                                      const Identity& identity,

@@ -208,7 +208,21 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
     if (!plan) return std::move(plan).error();
     first_start_ = *std::move(plan);
     is_new_ = !first_start_->seed || !first_start_->seed->founding;
+    if (auto recorded = record_source(); !recorded) return recorded;
     return joins || first_start_->seed ? Result<void>() : check_founder();
+  }
+
+  /// An offline restore cannot ask the backup's source, so it replaces nobody.
+  Result<void> record_source() {
+    const std::string& file = options_.member.initial_backup;
+    MembershipPtr source;
+    if (first_start_->seed && !is_offline_ && !file.empty()) {
+      const auto backup = open_backup(file, {&disk_});
+      if (!backup) return in_context("--initial-backup", backup.error());
+      source = (*backup)->meta().membership;
+    }
+    return assembly::record_restore(
+        disk_, options_.member, source ? *source : Membership(), *port());
   }
 
   [[nodiscard]] Result<void> check_founder() const {

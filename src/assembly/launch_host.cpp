@@ -203,8 +203,8 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
       member.initial_cluster_state = config::ClusterState::existing;
     if (assembly::is_joining(member))
       log_ignored_backup("this host joins a running cluster, which sends it the data");
-    auto taken =
-        options_.placement ? assembly::take_cluster_backup(disk_, options_) : Result<void>();
+    auto taken = options_.placement ? assembly::take_cluster_backup(disk_, options_, *port())
+                                    : Result<void>();
     if (!taken) return taken;
     member.initial_cluster_token = given_token + assembly::token_suffix(disk_, member);
     auto planned = assembly::plan_host(member, *port(), *cluster, *options_.log_sink);
@@ -285,6 +285,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     const assembly::Consent consent = consent_to("withdraw-verdict");
     bool& withdraws = options_.member.withdraw_verdict;
     withdraws = consent.holds(withdraws, *options_.log_sink);
+    if (auto own = assembly::check_not_replaced(disk_, options_.member); !own) return own;
     return withdraws ? consent.spend() : Result<void>();
   }
 

@@ -7,6 +7,7 @@
 
 #include "assembly/data_directory.hpp"
 #include "assembly/first_start.hpp"
+#include "assembly/succession.hpp"
 #include "base/no_throw.hpp"
 #include "base/records.hpp"
 #include "config/digest.hpp"
@@ -78,6 +79,17 @@ std::string manifest_copy_in(const config::MemberOptions& member) {
 
 std::string clone_mark_in(const config::MemberOptions& member) {
   return member.data_dir + "/member/clone";
+}
+
+std::string replaced_mark_in(const config::MemberOptions& member) {
+  return member.data_dir + "/member/replaced";
+}
+
+std::function<void()> marking(storage::Disk& disk, const std::string& mark) {
+  return [&disk, mark] {
+    static_cast<void>(base::no_throw(
+        Errc::io_error, [&] { return storage::write_file_atomically(disk, mark, {}); }));
+  };
 }
 
 std::uint64_t digest_of(const std::string& text) {
@@ -191,16 +203,38 @@ placement::MeasureDisk measuring(storage::Disk& disk, const config::MemberOption
   };
 }
 
-Result<void> take_cluster_backup(storage::Disk& disk, HostLaunchOptions& options) {
+Result<void> take_cluster_backup(storage::Disk& disk, HostLaunchOptions& options, StartPort& port) {
   config::MemberOptions& member = options.member;
   const std::string copy = manifest_copy_in(member);
-  if (member.initial_backup.empty() || is_joining(member))
+  if (member.initial_backup.empty() || is_joining(member)) {
+    if (auto cleared = record_restore(disk, member, {}, port); !cleared) return cleared;
     return disk.exists(copy) ? disk.remove_file(copy) : Result<void>();
+  }
   auto manifest = verified_manifest(disk, options);
   if (!manifest) return in_context("--initial-backup " + member.initial_backup, manifest.error());
+  const auto saved = placement::read_saved_hosts(disk, member.initial_backup);
+  if (!saved) return in_context("--initial-backup", saved.error());
+  Membership source;
+  for (const auto& [id, host] : saved->hosts) {
+    source.voters.push_back(id);
+    source.members.push_back(host.member);
+  }
+  if (auto recorded = record_restore(disk, member, source, port); !recorded) return recorded;
   manifest->range.reset();  // It has been checked, and would keep a host from a rollback.
   const std::string text = manifest->text();
   return storage::write_file_atomically(disk, copy, std::as_bytes(std::span(text)));
+}
+
+Result<void> check_not_replaced(storage::Disk& disk, const config::MemberOptions& member) {
+  const std::string mark = replaced_mark_in(member);
+  if (!disk.exists(mark)) return {};
+  if (member.withdraw_verdict) {
+    return disk.remove_file(mark).and_then(
+        [&] { return disk.sync_directory(storage::parent_directory(mark)); });
+  }
+  return Error(Errc::history_mismatch,
+               "a restore has replaced the cluster of --data-dir " + member.data_dir +
+                   placement::kChooseSide);
 }
 
 Result<void> remember_contacts(storage::Disk& disk,
@@ -266,10 +300,8 @@ Result<void> add_identity_files(storage::Disk& disk,
             " is a copy of the directory of a running host. Start with an empty one. If the "
             "original is gone for good, remove " +
             mark + " instead");
-  setup.mark_as_clone = [&disk, mark] {
-    static_cast<void>(base::no_throw(
-        Errc::io_error, [&] { return storage::write_file_atomically(disk, mark, {}); }));
-  };
+  setup.mark_as_clone = marking(disk, mark);
+  setup.mark_as_replaced = marking(disk, replaced_mark_in(member));
   const std::string path = member.data_dir + "/member/addresses";
   setup.store_addresses = [&disk, path](const placement::HostList& addresses) {
     return base::no_throw(Errc::io_error, [&] {

@@ -4,12 +4,21 @@
 #include "raftkit/launch_options.hpp"
 
 #include "assembly/identity.hpp"
+#include "assembly/start_port.hpp"
 #include "placement/placement.hpp"
 
 namespace raftkit::assembly {
 
-/// At a host's first start, verifies --initial-backup and keeps a copy of its manifest.
-[[nodiscard]] Result<void> take_cluster_backup(storage::Disk& disk, HostLaunchOptions& options);
+/// At a host's first start, verifies --initial-backup, keeps a copy of its manifest, and calls
+/// record_restore().
+[[nodiscard]] Result<void> take_cluster_backup(storage::Disk& disk,
+                                               HostLaunchOptions& options,
+                                               StartPort& port);
+
+/// Refuses a host that has met its cluster's successor, or forgets that with --withdraw-verdict.
+/// Errors: history_mismatch · those of Disk.
+[[nodiscard]] Result<void> check_not_replaced(storage::Disk& disk,
+                                              const config::MemberOptions& member);
 
 /// Returns what that backup adds to the cluster's token, so that founding hosts with other data
 /// refuse each other.
@@ -47,8 +56,8 @@ void add_accepted_range(storage::Disk& disk,
                         const config::MemberOptions& member,
                         placement::Setup& setup);
 
-/// Does the same for the addresses of the other hosts, and for the mark of a clone. Errors:
-/// duplicate_member.
+/// Does the same for the addresses of the other hosts, and for the marks of a clone and of a
+/// replaced host. Errors: duplicate_member.
 [[nodiscard]] Result<void> add_identity_files(storage::Disk& disk,
                                               const config::MemberOptions& member,
                                               placement::Setup& setup);

@@ -23,6 +23,7 @@
 #include "assembly/listen_probe.hpp"
 #include "assembly/program_record.hpp"
 #include "assembly/start_port.hpp"
+#include "assembly/succession.hpp"
 #include "base/no_throw.hpp"
 #include "base/text/text.hpp"
 #include "config/guards.hpp"
@@ -132,8 +133,9 @@ class Startup {
   [[nodiscard]] Result<TransportFactory> transport(const NodeOptions& node) const {
     const TcpTransportOptions tcp = tcp_options(node);
     if (auto valid = tcp.validate(); !valid) return std::move(valid).error();
-    return TransportFactory([tcp, sink = events_](boost::asio::any_io_executor strand) {
-      return make_tcp_transport(std::move(strand), tcp, sink);
+    const auto replaced = read_predecessors(disk_, options_.member.data_dir);
+    return TransportFactory([tcp, replaced, sink = events_](boost::asio::any_io_executor strand) {
+      return transport::make_successor_transport(std::move(strand), tcp, sink, replaced);
     });
   }
 

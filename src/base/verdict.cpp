@@ -21,6 +21,8 @@ const char* words_for(Verdict::Reason reason) {
       return "another process runs as this member";
     case Reason::outdated:
       return "its side of the cluster lacks a membership change in which it has taken part";
+    case Reason::replaced:
+      return "a recovery or a restore has replaced its cluster";
   }
   return "";
 }
@@ -37,7 +39,7 @@ std::optional<Verdict> Verdict::in_vote(std::optional<NodeId> vote) {
   if (vote < kUnknownVote) return std::nullopt;
   if (~vote->value < older.size()) return Verdict(older.at(~vote->value), {});
   const auto why = static_cast<Reason>(vote->value >> kReasonShift & 0xffU);
-  if (why < Reason::lost_entries || why > Reason::outdated) return std::nullopt;
+  if (why < Reason::lost_entries || why > Reason::replaced) return std::nullopt;
   return Verdict(why, *vote);
 }
 

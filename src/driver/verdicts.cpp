@@ -11,6 +11,14 @@ void Driver::on_rejected(const PeerReport& report) {
   // A host that only calls itself this member says nothing about the member's own connection.
   if (report.by != PeerReport::By::peer) return;
   if (report.error == Errc::store_mismatch) return on_other_directory(report);
+  if (report.error == Errc::history_mismatch && !options_.is_hosted) {
+    return stop_with_verdict(
+        {report.error.code(),
+         report.error.message() +
+             ". This data directory may have writes that the new cluster lacks. To join that "
+             "cluster, move the directory away, and add this member there"},
+        {base::Verdict::Reason::replaced, report.peer});
+  }
   if (!membership()->contains(report.peer)) return;
   if (report.error == Errc::duplicate_member &&
       contacts_.is_duplicate(report.peer, options_.self, *membership())) {

@@ -101,6 +101,8 @@ class Links {
   };
   /// Returns the last refusal of a second process with one host's ID.
   [[nodiscard]] const std::optional<Clone>& clone() const { return clone_; }
+  /// Returns the refusal of a host whose cluster has replaced this one's.
+  [[nodiscard]] const std::optional<Error>& successor() const { return successor_; }
   [[nodiscard]] bool cannot_write(NodeId host) const;
   [[nodiscard]] bool knows_one_that_cannot_write() const;
   [[nodiscard]] bool says_cannot_write() const { return cannot_write_; }
@@ -160,6 +162,7 @@ class Links {
   std::map<NodeId, std::vector<std::string>> former_urls_;
   std::map<NodeId, std::vector<std::string>> listed_;
   std::optional<Clone> clone_;
+  std::optional<Error> successor_;
   std::uint64_t misdirected_until_ = 0;
   std::uint64_t origin_ = 0;
   std::map<NodeId, std::uint64_t> foreign_;  // with the tick of the last beat

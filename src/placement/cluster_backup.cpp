@@ -8,6 +8,7 @@
 #include "raftkit/detail/awaited.hpp"
 #include "raftkit/detail/text.hpp"
 
+#include "base/records.hpp"
 #include "config/digest.hpp"
 #include "placement/placement.hpp"
 
@@ -16,6 +17,7 @@ namespace raftkit::placement {
 namespace {
 
 constexpr std::string_view kManifestHead = "raftkit cluster backup ";
+constexpr const char* kHostsName = "/HOSTS";
 constexpr std::string_view kHashDigits = "0123456789abcdef";
 
 /// An editor may change the white space, and add a byte order mark.
@@ -148,6 +150,7 @@ class ClusterBackup {
     if (done) done = disk_.create_directories(directory_);
     const auto lock = done ? disk_.lock(directory_ + "/lock") : done.error();
     if (!lock) return lock.error();
+    if (auto own = check_earlier_backup(); !own) return std::move(own).error();
     done = options_.may_be_torn ? attempt() : repeat([this] { return attempt(); });
     if (done) return listed_by_;
     if (options_.may_be_torn || !may_retry_) return std::move(done).error();
@@ -158,6 +161,22 @@ class ClusterBackup {
   }
 
  private:
+  /// A cluster that was founded again would replace the only copy of its predecessor's data.
+  Result<void> check_earlier_backup() const {
+    const auto earlier = Manifest::read(disk_, directory_ + kManifestName);
+    if (!earlier) return {};
+    const std::uint64_t saved = read_saved_hosts(disk_, directory_).value_or(HostList()).origin;
+    const std::uint64_t own = cluster_.list()->origin;
+    const ClusterId cluster = cluster_.engine().options().identity.cluster;
+    if ((saved == 0 || own == 0 || saved == own) &&
+        (!earlier->taken || earlier->taken->cluster == cluster))
+      return {};
+    return Error(Errc::already_exists,
+                 directory_ +
+                     " has the backup of another cluster, or of this one before it was restored or "
+                     "founded again: move that away, or choose another directory");
+  }
+
   /// An older list could lack a group.
   Result<void> read_list() {
     if (listed_by_ == ListedBy::this_host) return {};
@@ -228,6 +247,12 @@ class ClusterBackup {
             format_text("the backup of group {}: {}", group.value, written.error().message()));
     }
     if (auto synced = disk_.sync_directory(directory_); !synced) return synced;
+    const HostListPtr list = cluster_.list();
+    const Bytes hosts =
+        base::encode_record(HostList{.version = {}, .hosts = list->hosts, .origin = list->origin});
+    if (auto saved = storage::write_file_atomically(disk_, directory_ + kHostsName, hosts.span());
+        !saved)
+      return saved;
     const std::string text = manifest.text();
     return storage::write_file_atomically(
         disk_, directory_ + kManifestName, std::as_bytes(std::span(text)));
@@ -319,6 +344,17 @@ Result<void> Manifest::verify(storage::Disk& disk,
   if (*hash == hashes.at(group)) return {};
   return Error(Errc::corrupt_data,
                path + " is damaged, or belongs to another group or backup: copy it again");
+}
+
+Result<HostList> read_saved_hosts(storage::Disk& disk, const std::string& directory) {
+  const std::string path = directory + kHostsName;
+  if (!disk.exists(path)) return HostList();
+  const auto text = storage::read_file(disk, path, std::size_t{16} << 20);
+  if (!text) return text.error();
+  if (auto saved = base::decode_record<HostList>(Bytes::copy_of(*text))) return *std::move(saved);
+  return Error(Errc::corrupt_data,
+               path + " is damaged: copy it again. Or remove it, and make sure that no old host " +
+                   "starts again");
 }
 
 Result<ListedBy> back_up_cluster(Placement& cluster,

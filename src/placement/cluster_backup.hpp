@@ -42,6 +42,10 @@ struct Manifest {
       {};  ///< It is written only beside `range`, which release 0.7.0 lacks too.
 };
 
+/// Returns the hosts and the origin of the cluster that a backup was taken from. A backup of 0.8.0
+/// or earlier has neither. Errors: corrupt_data · those of Disk.
+[[nodiscard]] Result<HostList> read_saved_hosts(storage::Disk& disk, const std::string& directory);
+
 /// Who has said which groups a backup needs.
 enum class ListedBy : std::uint8_t { quorum, this_host };
 inline constexpr const char* kUnconfirmedList =

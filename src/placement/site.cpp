@@ -61,6 +61,8 @@ void Site::tick() {
   belonging_.set_contested(self_.is_founder && list_->hosts.size() == 1 &&
                            (links().foreign_caller() || links().is_mistaken_for_another()));
   stop_if_clone();
+  if (const auto& told = links().successor())
+    stop_with_mark(setup_.mark_as_replaced, {told->code(), told->message() + kChooseSide});
 }
 
 /// Otherwise it would take the original's place at that one's next restart.
@@ -77,15 +79,19 @@ void Site::stop_if_clone() {
            failure->error == Errc::duplicate_member;
   };
   const std::vector<NodeId> others = without(peers(), id());
-  if ((is_listed && 2 * std::ranges::count_if(others, refuses) <= std::ssize(others)) ||
-      std::exchange(is_clone_, true))
-    return;
-  with_files([this, error = clone->refusal.error] {
-    setup_.mark_as_clone();
+  if (is_listed && 2 * std::ranges::count_if(others, refuses) <= std::ssize(others)) return;
+  const Error& error = clone->refusal.error;
+  stop_with_mark(setup_.mark_as_clone,
+                 {error.code(),
+                  error.message() + ". This host is the copy: start it with an empty --data-dir"});
+}
+
+void Site::stop_with_mark(const std::function<void()>& mark, const Error& error) {
+  if (std::exchange(is_marked_, true)) return;
+  with_files([this, mark, error] {
+    mark();
     in_strand([this, error] {
-      if (!is_finished())
-        fail({error.code(),
-              error.message() + ". This host is the copy: start it with an empty --data-dir"});
+      if (!is_finished()) fail(error);
     });
   });
 }

@@ -58,6 +58,7 @@ struct Setup {
   std::function<Result<void>(const HostList&)> store_addresses = {};  ///< may block
   /// Keeps this directory from starting again. It may block.
   std::function<void()> mark_as_clone = [] {};
+  std::function<void()> mark_as_replaced = [] {};  ///< may block
 };
 
 [[nodiscard]] History history_of(const driver::Driver& replica);
@@ -194,6 +195,7 @@ class Site {
   void store_range();
   void store_addresses();
   void stop_if_clone();
+  void stop_with_mark(const std::function<void()>& mark, const Error& error);
 
   runtime::GroupManager& manager_;
   runtime::Engine& engine_;
@@ -204,7 +206,7 @@ class Site {
   bool is_stopping_ = false;
   Belonging belonging_{self_.member, setup_.service};
   bool has_found_other_cluster_ = false;
-  bool is_clone_ = false;
+  bool is_marked_ = false;
   HostList addresses_ = setup_.addresses;
   bool is_informed_ = false;
   std::optional<std::uint32_t> stored_level_ = setup_.held_level;

@@ -8,7 +8,7 @@ namespace raftkit::transport {
 
 namespace {
 
-constexpr std::array<std::pair<std::string_view, Errc>, 20> kNames = {{
+constexpr std::array<std::pair<std::string_view, Errc>, 21> kNames = {{
     {"overloaded", Errc::overloaded},
     {"timed_out", Errc::timed_out},
     {"stopped", Errc::stopped},
@@ -29,6 +29,7 @@ constexpr std::array<std::pair<std::string_view, Errc>, 20> kNames = {{
     {"malformed", Errc::malformed},
     {"message_too_large", Errc::message_too_large},
     {"duplicate_member", Errc::duplicate_member},
+    {"history_mismatch", Errc::history_mismatch},
 }};
 
 }  // namespace

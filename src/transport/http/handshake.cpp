@@ -21,6 +21,7 @@ constexpr const char* kCluster = "X-Etcd-Cluster-ID";
 constexpr const char* kFrom = "X-Server-From";
 constexpr const char* kTo = "X-Raft-To";
 constexpr const char* kStore = "X-Raftkit-Store";
+constexpr const char* kCalleeStore = "X-Raftkit-Callee-Store";
 constexpr const char* kVersion = "X-Raftkit-Version";
 constexpr const char* kNonce = "X-Raftkit-Nonce";
 constexpr const char* kProgram = "X-Raftkit-Program";
@@ -156,6 +157,7 @@ HttpRequest to_request(const Hello& hello, const std::string& host) {
            {kFrom, to_string(hello.from)},
            {kTo, to_string(hello.to)},
            {kStore, to_hex(hello.store.value)},
+           {kCalleeStore, to_hex(hello.callee_store.value)},
            {kVersion, text_of(hello.versions)},
            {kNonce, to_hex(hello.nonce)},
            {kProgram, std::to_string(hello.program_version)},
@@ -183,6 +185,7 @@ Result<Hello> read_hello(const HttpRequest& request) {
   hello.from = NodeId{reader.id(kFrom)};
   hello.to = NodeId{reader.id(kTo)};
   hello.store = StoreId{reader.id(kStore)};
+  hello.callee_store = StoreId{reader.optional_id(kCalleeStore)};
   hello.versions = reader.versions(kVersion);
   hello.nonce = reader.id(kNonce);
   hello.program_version = reader.optional_number(kProgram);
@@ -306,7 +309,9 @@ Result<Welcome> read_welcome(const HttpResponse& response, const Hello& hello) {
 }
 
 PeerReport::By refused_by(const HttpResponse& response, const Hello& hello) {
-  if (response.headers.find(kError).empty()) return PeerReport::By::us;
+  const std::string_view error = response.headers.find(kError);
+  if (error.empty()) return PeerReport::By::us;
+  if (error == name_of(Errc::history_mismatch)) return PeerReport::By::peer;
   HeaderReader reader(response.headers);
   const NodeId from{reader.id(kFrom)};
   return reader.result() && from == hello.to ? PeerReport::By::peer : PeerReport::By::us;

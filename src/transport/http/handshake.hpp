@@ -7,6 +7,7 @@
 //   X-Server-From: 8e9e05c52164694d         who calls
 //   X-Raft-To: 91bc3c398fb3c146             who is meant
 //   X-Raftkit-Store: 1f2e                   the caller's data directory
+//   X-Raftkit-Callee-Store: 3d4c            the one that it expects here; only sent by a caller
 //   X-Raftkit-Version: 2-2                  the protocol versions of the caller; a host offers 2-3
 //   X-Raftkit-Nonce: 5eed                   drawn for this connection
 //   X-Raftkit-Program: 4                    the embedder's version, in decimal; may be missing
@@ -56,6 +57,7 @@ struct Hello {
   std::uint32_t program_version = 0;
   std::uint64_t founding_digest = 0;  ///< as in Introduction
   std::uint64_t process = 1;          ///< tells two processes of one member apart; 0: not said
+  StoreId callee_store = {};          ///< as the caller's membership records it; 0: not known
 
   /// `version`: the one that check() has chosen.
   [[nodiscard]] Introduction introduction(std::uint32_t version = kSupportedVersions.max) const {
@@ -114,7 +116,7 @@ struct Welcome {
 /// member_mismatch · protocol_mismatch, also if this is not raftkit at all.
 [[nodiscard]] Result<Welcome> read_welcome(const HttpResponse& response, const Hello& hello);
 /// Who refuses, when a handshake came to nothing after this answer: the peer only if it says so
-/// itself, and not whoever else answers at its address.
+/// itself, and not whoever else answers at its address, unless that is the caller's successor.
 [[nodiscard]] PeerReport::By refused_by(const HttpResponse& response, const Hello& hello);
 
 [[nodiscard]] inline wire::ConnectionSeed seed_of(const Hello& hello, const Welcome& welcome) {

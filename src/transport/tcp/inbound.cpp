@@ -192,6 +192,17 @@ Result<void> Inbound::check_certificate(const Stream& stream, NodeId from) const
 }
 
 Result<Welcome> Inbound::admit(const Hello& hello, const Stream& stream) {
+  const auto is_caller = [&hello](const Predecessor& each) {
+    return (each.cluster == ClusterId{0} || each.cluster == hello.cluster) &&
+           (each.store == hello.store || each.store == hello.callee_store);
+  };
+  if (hello.cluster != context_->identity.cluster &&
+      std::ranges::any_of(context_->predecessors, is_caller)) {
+    return Error(Errc::history_mismatch,
+                 "a recovery or a restore has replaced the cluster " + to_string(hello.cluster) +
+                     " of member " + to_string(hello.from) + " with the cluster " +
+                     to_string(context_->identity.cluster));
+  }
   const auto version = check(hello, context_->identity, context_->versions());
   if (!version) return version.error();
   if (context_->handler == nullptr) return Errc::stopped;

@@ -1,5 +1,7 @@
 #include "transport/tcp/tcp_context.hpp"
 
+#include <algorithm>
+
 #include "base/founders.hpp"
 
 namespace raftkit::transport {
@@ -11,6 +13,10 @@ Hello hello_to(TcpContext& context, NodeId peer, StreamKind kind) {
     const MembershipPtr membership = context.handler->membership();
     context.own_urls.update(membership);
     hello.founding_digest = base::founding_digest_for(membership, peer);
+    if (membership != nullptr) {
+      const auto callee = std::ranges::find(membership->members, peer, &Member::host_id);
+      if (callee != membership->members.end()) hello.callee_store = callee->store;
+    }
   }
   context.own_urls.advertise(hello);
   hello.process = context.process;

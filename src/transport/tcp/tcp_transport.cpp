@@ -235,14 +235,24 @@ class TcpTransport final : public Transport, public RequestTransport, public Gro
 
 }  // namespace
 
+std::unique_ptr<Transport> make_successor_transport(boost::asio::any_io_executor executor,
+                                                    TcpTransportOptions options,
+                                                    std::shared_ptr<LogSink> log,
+                                                    std::vector<Predecessor> predecessors) {
+  const std::uint64_t seed = options.seed ? *options.seed : seed_from_system();
+  const auto context =
+      std::make_shared<TcpContext>(std::move(executor), std::move(options), std::move(log), seed);
+  context->predecessors = std::move(predecessors);
+  return std::make_unique<TcpTransport>(context);
+}
+
 }  // namespace transport
 
 std::unique_ptr<Transport> make_tcp_transport(boost::asio::any_io_executor executor,
                                               TcpTransportOptions options,
                                               std::shared_ptr<LogSink> log) {
-  const std::uint64_t seed = options.seed ? *options.seed : transport::seed_from_system();
-  return std::make_unique<transport::TcpTransport>(std::make_shared<transport::TcpContext>(
-      std::move(executor), std::move(options), std::move(log), seed));
+  return transport::make_successor_transport(
+      std::move(executor), std::move(options), std::move(log), {});
 }
 
 std::vector<std::string> tcp_listen_urls(const Transport& transport) {

@@ -7,8 +7,8 @@
 #include <catch2/catch.hpp>
 
 #include "assembly/first_start.hpp"
-#include "assembly/forced_cluster.hpp"
 #include "assembly/host_search.hpp"
+#include "assembly/succession.hpp"
 #include "support/results.hpp"
 
 namespace raftkit::assembly::start_rules_test {

@@ -135,10 +135,15 @@ TEST_CASE("A founder starts if one running founder has its data, whichever is as
   Backup right(StateMachineKind::in_memory, "right");
   Members members(3, StateMachineKind::in_memory);
   REQUIRE(initialise(members.options(odd)));
-  start_from(right, members, {1 - odd});
+  const auto start_with_quorum = [&](std::size_t self) {
+    LaunchOptions options = right.seed(members.options(self));
+    options.tune = [](NodeOptions& node) { node.await_all_founders = false; };
+    REQUIRE(outcome(members.start(self, std::move(options))) == "ok");
+  };
+  start_with_quorum(1 - odd);
   REQUIRE(outcome(members.start(odd, members.options(odd))) == "ok");
 
-  start_from(right, members, {2});
+  start_with_quorum(2);
 
   CHECK(members.read(2) == Commands{"right"});
 }

@@ -4,6 +4,7 @@
 #include <fstream>
 #include <thread>
 
+#include "placement/cluster_backup.hpp"
 #include "support/temporary_directory.hpp"
 #include "unit/service/services.hpp"
 
@@ -434,6 +435,61 @@ TEST_CASE("The old machine of a moved host stops", "[founding]") {
 
   wait_until([&] { return has_failed.load(); });
   count_to(cluster[3], 3);
+}
+
+TEST_CASE("An old host stops when it calls a restored one, and goes on if that is given up",
+          "[founding]") {
+  const TemporaryDirectory root;
+  Cluster cluster(1);
+  cluster.placement.replicas = 1;
+  cluster.add(0);
+  count_to(cluster.add(1), 1);
+  cluster.await_replicas(1, kGroups / 2);
+  must(cluster[0].backup_cluster(root / "backup"));
+  count_to(cluster[1], 2);
+  cluster.stop(0);
+  cluster.stop(1);
+  HostLaunchOptions restored = cluster.placed(0);
+  restored.member.data_dir = root / "restored";
+  restored.member.initial_backup = root / "backup";
+  count_to(cluster.start(0, restored), 2);
+  std::atomic<bool> has_failed = false;
+
+  cluster.start(1, cluster.placed(1), {.on_failure = [&](const Error&) { has_failed = true; }});
+
+  wait_until([&] { return has_failed.load(); });
+  count_to(cluster[0], 3);
+  cluster.stop(0);
+  cluster.stop(1);
+  HostLaunchOptions old = cluster.placed(1);
+  CHECK_THAT(message_of(Service::start(old)), Catch::Contains("--withdraw-verdict"));
+  old.member.withdraw_verdict = true;
+  cluster.add(0);
+  count_to(cluster.start(1, old), 3);
+}
+
+TEST_CASE("A cluster that was founded again keeps the backup of its predecessor", "[founding]") {
+  const TemporaryDirectory root;
+  Cluster cluster(1);
+  const auto found = [&] {
+    count_to(cluster.add(0), 1);
+    wait_until([&] {
+      return cluster[0].backup_cluster(root / "probe") &&
+             must(placement::read_saved_hosts(storage::posix_disk(), root / "probe")).origin != 0;
+    });
+    std::filesystem::remove_all(root / "probe");
+  };
+  found();
+  must(cluster[0].backup_cluster(root / "backup"));
+  must(cluster[0].backup_cluster(root / "backup"));
+  cluster.stop(0);
+  std::filesystem::remove_all(cluster.places.directory(0));
+  found();
+
+  CHECK(error_of(cluster[0].backup_cluster(root / "backup")) == Errc::already_exists);
+
+  std::filesystem::rename(root / "backup", root / "kept");
+  must(cluster[0].backup_cluster(root / "backup"));
 }
 
 TEST_CASE("A host with data refuses another program", "[founding]") {
