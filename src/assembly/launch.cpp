@@ -221,8 +221,11 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
       if (!backup) return in_context("--initial-backup", backup.error());
       source = (*backup)->meta().membership;
     }
-    return assembly::record_restore(
-        disk_, options_.member, source ? *source : Membership(), *port());
+    return assembly::record_restore(disk_,
+                                    options_.member,
+                                    source ? *source : Membership(),
+                                    assembly::SourceKind::members,
+                                    *port());
   }
 
   [[nodiscard]] Result<void> check_founder() const {

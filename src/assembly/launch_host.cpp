@@ -285,8 +285,12 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     const assembly::Consent consent = consent_to("withdraw-verdict");
     bool& withdraws = options_.member.withdraw_verdict;
     withdraws = consent.holds(withdraws, *options_.log_sink);
-    if (auto own = assembly::check_not_replaced(disk_, options_.member); !own) return own;
-    return withdraws ? consent.spend() : Result<void>();
+    const auto was_marked = assembly::withdraw_replaced_mark(disk_, options_.member);
+    if (!was_marked) return was_marked.error();
+    if (!withdraws) return {};
+    // The operator has meant the mark, and not the verdicts that its replicas may have besides.
+    withdraws = !*was_marked;
+    return consent.spend();
   }
 
   Result<HostParts> open_directory() {

@@ -207,7 +207,8 @@ Result<void> take_cluster_backup(storage::Disk& disk, HostLaunchOptions& options
   config::MemberOptions& member = options.member;
   const std::string copy = manifest_copy_in(member);
   if (member.initial_backup.empty() || is_joining(member)) {
-    if (auto cleared = record_restore(disk, member, {}, port); !cleared) return cleared;
+    if (auto cleared = record_restore(disk, member, {}, SourceKind::hosts, port); !cleared)
+      return cleared;
     return disk.exists(copy) ? disk.remove_file(copy) : Result<void>();
   }
   auto manifest = verified_manifest(disk, options);
@@ -216,21 +217,23 @@ Result<void> take_cluster_backup(storage::Disk& disk, HostLaunchOptions& options
   if (!saved) return in_context("--initial-backup", saved.error());
   Membership source;
   for (const auto& [id, host] : saved->hosts) {
-    source.voters.push_back(id);
+    if (!host.is_dead && !host.is_retired) source.voters.push_back(id);
     source.members.push_back(host.member);
   }
-  if (auto recorded = record_restore(disk, member, source, port); !recorded) return recorded;
+  if (auto recorded = record_restore(disk, member, source, SourceKind::hosts, port); !recorded)
+    return recorded;
   manifest->range.reset();  // It has been checked, and would keep a host from a rollback.
   const std::string text = manifest->text();
   return storage::write_file_atomically(disk, copy, std::as_bytes(std::span(text)));
 }
 
-Result<void> check_not_replaced(storage::Disk& disk, const config::MemberOptions& member) {
+Result<bool> withdraw_replaced_mark(storage::Disk& disk, const config::MemberOptions& member) {
   const std::string mark = replaced_mark_in(member);
-  if (!disk.exists(mark)) return {};
+  if (!disk.exists(mark)) return false;
   if (member.withdraw_verdict) {
-    return disk.remove_file(mark).and_then(
-        [&] { return disk.sync_directory(storage::parent_directory(mark)); });
+    return disk.remove_file(mark)
+        .and_then([&] { return disk.sync_directory(storage::parent_directory(mark)); })
+        .transform([] { return true; });
   }
   return Error(Errc::history_mismatch,
                "a restore has replaced the cluster of --data-dir " + member.data_dir +

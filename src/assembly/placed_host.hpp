@@ -15,10 +15,10 @@ namespace raftkit::assembly {
                                                HostLaunchOptions& options,
                                                StartPort& port);
 
-/// Refuses a host that has met its cluster's successor, or forgets that with --withdraw-verdict.
-/// Errors: history_mismatch · those of Disk.
-[[nodiscard]] Result<void> check_not_replaced(storage::Disk& disk,
-                                              const config::MemberOptions& member);
+/// Returns whether the host had met its cluster's successor, which --withdraw-verdict has now made
+/// it forget. Errors: history_mismatch, without that option · those of Disk.
+[[nodiscard]] Result<bool> withdraw_replaced_mark(storage::Disk& disk,
+                                                  const config::MemberOptions& member);
 
 /// Returns what that backup adds to the cluster's token, so that founding hosts with other data
 /// refuse each other.

@@ -112,6 +112,7 @@ Result<void> record_recovery(storage::Disk& disk,
 Result<void> record_restore(storage::Disk& disk,
                             const config::MemberOptions& options,
                             const Membership& source,
+                            SourceKind kind,
                             StartPort& port) {
   std::vector<std::string> own_urls = config::texts(options.initial_advertise_peer_urls);
   std::ranges::sort(own_urls);
@@ -131,8 +132,17 @@ Result<void> record_restore(storage::Disk& disk,
     return answer.host == NodeId{0} ? std::ranges::any_of(answer.membership.members, is_in_source)
                                     : source.contains(answer.host);
   };
-  const std::vector<std::string> quorum =
-      quorum_of({.known = source, .self = {}, .own_urls = own_urls, .owns = owns}, port);
+  OldHistory history{.known = source, .self = {}, .own_urls = own_urls, .owns = owns};
+  std::vector<std::string> quorum = quorum_of(history, port);
+  // The source may have got other members since the backup, and those call the address.
+  if (quorum.empty() && kind == SourceKind::members && !port.has_tunnel()) {
+    const auto caller = port.listen();
+    if (!caller) return caller.error();
+    if (*caller) {
+      history.known.members = {{.id = (*caller)->callee, .peer_urls = (*caller)->peer_urls}};
+      quorum = quorum_of(history, port);
+    }
+  }
   if (quorum.empty()) return write_predecessors(disk, options.data_dir, {}, {}, source);
   return Error(Errc::invalid_option,
                format_text("--initial-backup {} would replace the cluster that it was taken from, "

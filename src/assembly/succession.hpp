@@ -1,6 +1,7 @@
 // Which histories a recovery or a restore replaces, and whether it may do so.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -29,12 +30,15 @@ namespace raftkit::assembly {
                                            ClusterId left,
                                            const Membership& members);
 
+enum class SourceKind : std::uint8_t { members, hosts };
+
 /// At a first start, records the members of the backup's `source` if this one takes over a peer URL
 /// of theirs, and otherwise none. Without a backup, `source` is empty. Errors: invalid_option, if
-/// it takes one over while they have a quorum · those of Disk.
+/// it takes one over while they have a quorum · those of Disk and of StartPort::listen().
 [[nodiscard]] Result<void> record_restore(storage::Disk& disk,
                                           const config::MemberOptions& options,
                                           const Membership& source,
+                                          SourceKind kind,
                                           StartPort& port);
 
 }  // namespace raftkit::assembly

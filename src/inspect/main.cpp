@@ -218,6 +218,8 @@ int verify_cluster_backup(const Arguments& arguments, ProgressLine& line) {
   const placement::Manifest manifest = read ? *read : placement::Manifest();
   std::vector<std::string> damages;
   if (!read) damages.push_back(read.error().message());
+  if (const auto hosts = placement::read_saved_hosts(disk, options.directory); !hosts)
+    damages.push_back(hosts.error().message());
   std::uint64_t done = 0;
   for (const auto& [group, hash] : manifest.hashes) {
     if (options.progress) options.progress(options.directory, done++, manifest.hashes.size());

@@ -111,6 +111,7 @@ int main(int argc, char** argv) {
   raftkit::HostLaunchOptions options;
   raftkit::config::OptionTable table(
       {.name = "counter_host", .version_text = "counter_host 1\n", .has_backup_options = false});
+  options.member.program_name = "counter";  // It adopts the directories of examples/counter.
   raftkit::config::add_member_options(table, options.member);
   const auto start = raftkit::start_program(table, options.member, argc, argv);
   if (start.exit_status) return *start.exit_status;

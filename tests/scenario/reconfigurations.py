@@ -192,7 +192,7 @@ def majority_that_is_gone_for_good(cluster):
     cluster.wait_until_healthy(2)
     for member in range(2):
         cluster.start_member(member)
-    wait_until("the old ones are refused", lambda: "cluster ID mismatch" in cluster.log(2))
+        wait_until("the old one gets a verdict", lambda: "verdict_stored" in cluster.log(member))
     put(cluster, 2, "beside")
     for member in range(2):
         cluster.kill(member)

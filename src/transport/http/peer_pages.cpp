@@ -101,7 +101,9 @@ HttpRequest members_request(const std::string& host) {
 Result<RemoteCluster> read_members(const HttpResponse& response,
                                    std::string_view client_urls_attribute) {
   if (response.status != 200) {
-    return Error(Errc::protocol_mismatch,
+    // So answers a node that does not run yet, or a proxy with nobody behind it.
+    const bool is_absent = response.status >= 502 && response.status <= 504;
+    return Error(is_absent ? Errc::peer_unreachable : Errc::protocol_mismatch,
                  "GET /members returned HTTP status " + std::to_string(response.status) + ": " +
                      sanitized(response.body));
   }

@@ -25,7 +25,8 @@ struct PageContent {
 
 [[nodiscard]] HttpRequest members_request(const std::string& host);
 
-/// The inverse of GET /members. Errors: malformed · protocol_mismatch: any answer but 200.
+/// The inverse of GET /members. Errors: malformed · peer_unreachable: 502 to 504 ·
+/// protocol_mismatch: any other answer but 200.
 [[nodiscard]] Result<RemoteCluster> read_members(const HttpResponse& response,
                                                  std::string_view client_urls_attribute);
 

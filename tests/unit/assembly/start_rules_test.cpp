@@ -130,7 +130,8 @@ TEST_CASE("A split counts the peers that have the data or refuse the question", 
 TEST_CASE("A lone founder that its cluster calls needs another token to found", "[assembly]") {
   config::MemberOptions options = options_of(1);
   ScriptedPort port;
-  LogSink& log = *null_log_sink();
+  const auto sink = null_log_sink();
+  LogSink& log = *sink;
   CHECK(check_nobody_calls(options, port, log).has_value());
 
   const Identity own = plan_to_found(options, {}, port).value().identity;

@@ -250,6 +250,9 @@ TEST_CASE("A first start from a backup can be repeated after a crash at any disk
     is_interrupted = disk.matched() > steps;
     members.disk(0).lose_power(steps, survivors);
 
+    // A lone founder's first launch() would listen for seconds.
+    const auto repeated = initialise(backup.seed(members.options(0)));
+    REQUIRE((repeated || repeated.error() == Errc::already_exists));
     start_from(backup, members, {0});
     REQUIRE(members.read(0) == Commands{"old"});
   }

@@ -77,7 +77,8 @@ TEST_CASE("The table has every option of a member, and marks those of the first 
   }
   CHECK(names ==
         "config-file name data-dir wal-dir log-storage snapshot-count snapshot-catchup-entries "
-        "snapshot-bytes-per-second max-snapshots max-wals max-repairs heartbeat-interval "
+        "snapshot-bytes-per-second max-snapshots max-wals max-repairs program-name "
+        "heartbeat-interval "
         "election-timeout "
         "initial-election-tick-advance listen-peer-urls "
         "initial-advertise-peer-urls "

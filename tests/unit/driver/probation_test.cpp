@@ -31,7 +31,8 @@ Catch::Generators::GeneratorWrapper<Reason> all_reasons() {
                                     Reason::other_directory,
                                     Reason::only_copy,
                                     Reason::duplicate,
-                                    Reason::outdated});
+                                    Reason::outdated,
+                                    Reason::replaced});
 }
 
 TEST_CASE("A verdict names its reason and its accuser", "[driver][probation]") {
@@ -42,7 +43,7 @@ TEST_CASE("A verdict names its reason and its accuser", "[driver][probation]") {
   CHECK_THAT(Verdict::in_vote(stored).value().describe(),
              Catch::Contains("only copy") && Catch::EndsWith("9abcdef0"));
   for (const NodeId vote :
-       {NodeId{0x3'0000'0001}, base::kUnknownVote, NodeId{0xffff'ff06'0000'0001}})
+       {NodeId{0x3'0000'0001}, base::kUnknownVote, NodeId{0xffff'ff07'0000'0001}})
     CHECK_FALSE(Verdict::in_vote(vote));
 }
 

@@ -51,6 +51,7 @@ class Deployment : public LaunchedMembers {
   /// Waits until the member has failed.
   [[nodiscard]] Error failure(std::size_t member);
 
+  [[nodiscard]] Path path() const { return path_; }
   [[nodiscard]] bool is_hosted() const { return path_ == Path::host || path_ == Path::launch_host; }
   [[nodiscard]] Node& node(std::size_t member) { return LaunchedMembers::node(member, kGroup); }
   [[nodiscard]] TextMachine& machine(std::size_t member) {

@@ -92,7 +92,10 @@ void founders_differ(Deployment& group, Setup& setup) {
   group.stop(1);
 
   if (const auto started = group.start(2, other); !started)
-    return check_refused(group, started, Errc::cluster_mismatch, "--initial-witnesses");
+    return check_refused(group,
+                         started,
+                         Errc::cluster_mismatch,
+                         setup.has_witness ? "--initial-witnesses" : "--initial-cluster");
 
   check_rival_is_reported(group);
   REQUIRE(group.start(1, setup));
@@ -179,6 +182,10 @@ void old_copy_is_started(Deployment& group, Setup& setup) {
 
 void run_old_members(Deployment& group, const Setup& setup) {
   REQUIRE(group.start(2, setup));
+  if (group.path() == Path::launch) {
+    CHECK(group.failure(2) == Errc::history_mismatch);
+    return;
+  }
   for (int election = 0; election < 3; ++election) {
     REQUIRE(group.start(1, setup));
     REQUIRE(group.commits(1, "old"));

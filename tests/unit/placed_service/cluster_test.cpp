@@ -427,8 +427,14 @@ TEST_CASE("The old machine of a moved host stops", "[founding]") {
                         cluster.places.directory(3),
                         std::filesystem::copy_options::recursive);
   count_to(cluster.add(3), 2);
-  wait_until(
-      [&] { return cluster.listed(3).member.peer_urls == std::vector{cluster.places.url(3)}; });
+  // Until a host has the new address from the list, it takes the old machine for a further move.
+  for (const std::size_t each : {0U, 1U}) {
+    const std::string addresses = cluster.places.directory(each) + "/member/addresses";
+    wait_until([&] {
+      return must(storage::read_file(storage::posix_disk(), addresses, 1U << 20U))
+          .contains(cluster.places.url(3));
+    });
+  }
   std::atomic<bool> has_failed = false;
 
   cluster.start(2, cluster.placed(2), {.on_failure = [&](const Error&) { has_failed = true; }});

@@ -73,7 +73,7 @@ bool knows_names(const std::string& url, std::size_t count) {
 TEST_CASE("A first start that is cut short at any step can be repeated", "[runtime][launch]") {
   const Log log = GENERATE(from_range(kLogs));
   const auto survivors = GENERATE(Survivors::none, Survivors::newest, Survivors::all);
-  const ReservedUrls reserved(1);
+  const ReservedUrls reserved(2);  // A lone founder would listen at each first start.
   const auto& urls = reserved.urls();
   std::uint64_t steps = 0;
   for (bool is_cut_short = true; is_cut_short; ++steps) {
@@ -103,7 +103,7 @@ TEST_CASE("A first start at which one operation fails can be repeated", "[runtim
   const Log log = GENERATE(from_range(kLogs));
   const auto operation =
       GENERATE(DiskOperation::change, DiskOperation::make_directory, DiskOperation::read);
-  const ReservedUrls reserved(1);
+  const ReservedUrls reserved(2);  // A lone founder would listen at each first start.
   const auto& urls = reserved.urls();
   for (std::uint64_t nth = 1;; ++nth) {
     MemoryDisk memory;

@@ -1,6 +1,9 @@
 // What the members of a replaced cluster do when they meet its successor.
 #include <atomic>
 #include <filesystem>
+#include <future>
+#include <thread>
+#include <vector>
 
 #include "unit/service/services.hpp"
 
@@ -101,6 +104,51 @@ TEST_CASE("A restore beside a quorum of its source needs peer URLs of its own") 
   cluster.stop(2);
   CHECK(ask(cluster.start(2), "a") == "2");
   CHECK_FALSE(must(cluster[2].status()).has_verdict);
+}
+
+TEST_CASE("The founders of one restore do not take each other for its source") {
+  Source cluster;
+  for (std::size_t each = 0; each < 3; ++each) {
+    cluster.stop(each);
+    std::filesystem::remove_all(cluster.places.directory(each));
+  }
+
+  std::vector<std::future<Result<Service>>> starts;
+  for (std::size_t each = 0; each < 3; ++each) {
+    LaunchOptions options = cluster.member(each);
+    options.member.initial_backup = cluster.backup;
+    starts.push_back(std::async(std::launch::async, [options] { return Service::start(options); }));
+    // The last one asks the others while they listen.
+    std::this_thread::sleep_for(std::chrono::milliseconds(200));
+  }
+
+  std::vector<Service> restored;
+  restored.reserve(starts.size());
+  for (auto& each : starts)
+    restored.push_back(must(each.get()));
+  CHECK(ask(restored.front(), "a") == "2");
+}
+
+TEST_CASE("A restore finds a quorum of members that its backup does not know") {
+  Services cluster(1);
+  LaunchOptions restored = cluster.member(0);
+  restored.member.data_dir = cluster.places.root / "restored";
+  restored.member.initial_cluster_token = "restored";
+  restored.member.initial_backup = cluster.places.root / "backup";
+  cluster.start(0);
+  wait_until([&] { return must(cluster[0].status()).published; });
+  must(cluster[0].backup(restored.member.initial_backup));
+  for (const std::size_t each : {1U, 2U}) {
+    must_change([&] { return cluster[0].add_learner(cluster.places.url(each)); });
+    const NodeId added = cluster.start(each).self().id;
+    wait_until([&] { return cluster[0].promote(added).has_value(); });
+  }
+  CHECK(ask(cluster[1], "a") == "1");
+  CHECK(ask(cluster[2], "a") == "2");
+  cluster.stop(0);
+
+  CHECK_THAT(message_of(Service::start(restored)), Catch::Contains("other peer URLs"));
+  CHECK(ask(cluster[1], "a") == "3");
 }
 
 }  // namespace raftkit::test::member_succession

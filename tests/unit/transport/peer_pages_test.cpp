@@ -99,7 +99,8 @@ TEST_CASE("Lists of members that make no sense are refused", "[transport][pages]
 
 TEST_CASE("An answer without cluster ID, or that is an error, is refused", "[transport][pages]") {
   CHECK(read_members({200, {}, "[]"}, "c").error() == Errc::malformed);
-  CHECK(read_members({503, {}, "not yet"}, "c").error() == Errc::protocol_mismatch);
+  CHECK(read_members({503, {}, "not yet"}, "c").error() == Errc::peer_unreachable);
+  CHECK(read_members({403, {}, "not you"}, "c").error() == Errc::protocol_mismatch);
 }
 
 TEST_CASE("GET /members answers valid JSON whatever a member is called", "[transport][pages]") {
