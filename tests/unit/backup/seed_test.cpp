@@ -138,7 +138,7 @@ TEST_CASE("A founder starts if one running founder has its data, whichever is as
   const auto start_with_quorum = [&](std::size_t self) {
     LaunchOptions options = right.seed(members.options(self));
     options.tune = [](NodeOptions& node) { node.await_all_founders = false; };
-    REQUIRE(outcome(members.start(self, std::move(options))) == "ok");
+    REQUIRE(outcome(members.start(self, options)) == "ok");
   };
   start_with_quorum(1 - odd);
   REQUIRE(outcome(members.start(odd, members.options(odd))) == "ok");

@@ -41,6 +41,7 @@ class Deployment : public LaunchedMembers {
   [[nodiscard]] Result<void> start(std::size_t member, Setup setup);
   /// Starts all founders, and waits until each has published itself.
   void found(const Setup& setup);
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): it also stops a bare Node
   void stop(std::size_t member);
   /// Selects Member::store for the next start on Path::node or Path::host. 0 is the original.
   void use_store(std::size_t member, std::uint64_t number) { wipes_.at(member) = number; }

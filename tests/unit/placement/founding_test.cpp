@@ -208,12 +208,17 @@ TEST_CASE("A new host of another service is not listed, and one that has joined 
   }
   // The name follows the hosts. A token that is only the default does not.
   CHECK(cluster[0].placement().list()->service == placement::ServiceMark{1, other.program});
+}
+
+TEST_CASE("The cluster's token follows one that all hosts were given") {
+  VirtualCluster cluster(3, kGroups);
+  cluster.found();
 
   for (std::size_t each = 0; each < 3; ++each) {
     CHECK(cluster[0].placement().list()->service.token == 1);
     cluster[each].stop();
     cluster[each].given_token = 3;
-    count_to(cluster[each].start(), 5 + static_cast<int>(each));
+    count_to(cluster[each].start(), 2 + static_cast<int>(each));
     cluster.pass(seconds(10));
   }
   CHECK(cluster[0].placement().list()->service.token == 3);
