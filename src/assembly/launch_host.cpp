@@ -158,18 +158,25 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     return found->id;
   }
 
-  /// Until a host has had a list or a replica, its identity is only a guess. One that has joined
-  /// keeps it while nobody answers, unless it is now one of several founders, which await each
-  /// other.
+  /// The cluster may have listed a host that has joined, so a new ID would leave a dead host there.
+  /// One of several founders may have joined under a wrong name, while the others wait for it.
+  [[nodiscard]] bool is_still_joining(const assembly::Identity& stored) const {
+    if (!stored.founders.empty()) return false;
+    const bool may_be_awaited = !assembly::is_joining(options_.member) && !setup_.founds_alone;
+    const auto found = assembly::find_hosts(addresses_, *port());
+    if (found.empty()) return !may_be_awaited;
+    return std::ranges::any_of(found, [&](const assembly::FoundHost& each) {
+      return each.cluster == stored.cluster &&
+             (!may_be_awaited || each.greeting.stage == placement::Greeting::Stage::founded);
+    });
+  }
+
+  /// Until a host has had a list or a replica, its identity is only a guess.
   Result<void> maybe_forget_identity() {
     if (!identity_ || !identity_->is_host || !can_ask()) return {};
     const auto is_blank = directory().is_blank();
     if (!is_blank) return is_blank.error();
-    if (!*is_blank) return {};
-    if (identity_->founders.empty() &&
-        (assembly::is_joining(options_.member) || setup_.founds_alone) &&
-        assembly::find_hosts(addresses_, *port()).empty())
-      return {};
+    if (!*is_blank || is_still_joining(*identity_)) return {};
     identity_.reset();
     return disk_.remove_file(path("identity"));
   }
