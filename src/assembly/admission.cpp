@@ -20,10 +20,10 @@ std::string described(const Membership& membership) {
 
 }  // namespace
 
-Result<RemoteCluster> ask_the_others(const config::InitialCluster& described,
-                                     const config::ClusterMember& self,
-                                     std::chrono::milliseconds timeout,
-                                     StartPort& port) {
+Result<PeerAnswer> ask_the_others(const config::InitialCluster& described,
+                                  const config::ClusterMember& self,
+                                  std::chrono::milliseconds timeout,
+                                  StartPort& port) {
   std::string failures;
   for (const config::ClusterMember& other : described.members) {
     if (other.id == self.id) continue;

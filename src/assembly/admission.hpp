@@ -23,10 +23,10 @@ struct Admission {
 
 /// Fetches the membership from the first member of `described`, other than `self`, that answers.
 /// Blocks for at most `timeout` per URL. Errors: peer_unreachable, with the failure of each URL.
-[[nodiscard]] Result<RemoteCluster> ask_the_others(const config::InitialCluster& described,
-                                                   const config::ClusterMember& self,
-                                                   std::chrono::milliseconds timeout,
-                                                   StartPort& port);
+[[nodiscard]] Result<PeerAnswer> ask_the_others(const config::InitialCluster& described,
+                                                const config::ClusterMember& self,
+                                                std::chrono::milliseconds timeout,
+                                                StartPort& port);
 
 /// Returns whether the cluster that has answered has committed something. A member's name is known
 /// only from the log.

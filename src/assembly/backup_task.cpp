@@ -1,4 +1,5 @@
 // The thread that writes a backup of a running node.
+#include <algorithm>
 #include <stop_token>
 #include <system_error>
 #include <thread>
@@ -8,8 +9,10 @@
 #include "raftkit/detail/awaited.hpp"
 #include "raftkit/node.hpp"
 
+#include "base/heritage.hpp"
 #include "base/no_throw.hpp"
 #include "base/thread_posix.hpp"
+#include "core/lineage.hpp"
 #include "driver/recovery.hpp"
 #include "runtime/group.hpp"
 
@@ -41,6 +44,18 @@ class CancellableSource final : public SnapshotSource {
   std::stop_token stop_;
 };
 
+/// A cluster that was founded again would replace the only copy of its predecessor's data.
+bool has_foreign_backup(const std::string& path, const Membership& own, storage::Disk* disk) {
+  const auto earlier = open_backup(path, {disk});
+  const MembershipPtr members = earlier ? (*earlier)->meta().membership : nullptr;
+  if (members == nullptr) return false;
+  const auto theirs = base::Heritage::of(*members).origins;
+  const auto ours = base::Heritage::of(own).origins;
+  const auto mark = core::mark_at(members->lineage, (*earlier)->meta().last.index);
+  return !theirs.empty() && std::ranges::find_first_of(theirs, ours) == theirs.end() &&
+         (!mark || mark != core::mark_at(own.lineage, mark->entry.index));
+}
+
 Result<BackupInfo> write_captured(const Capture& capture,
                                   const std::stop_token& stop,
                                   const std::string& path,
@@ -65,6 +80,13 @@ Result<BackupInfo> write_captured(const Capture& capture,
   if ((*captured)->meta().last.index <= driver::kBootstrap.index) {
     return Error(Errc::unavailable,
                  "this member has not applied any entry yet: try again when it has a leader");
+  }
+  if (const MembershipPtr& own = (*captured)->meta().membership;
+      own != nullptr && has_foreign_backup(path, *own, options.disk)) {
+    return Error(Errc::already_exists,
+                 path +
+                     " is the backup of another cluster, or of this one before it was restored or "
+                     "founded again: move that away, or choose another file");
   }
   CancellableSource source(**captured, stop);
   return write_backup(source, path, options);

@@ -8,6 +8,7 @@
 
 #include "assembly/admission.hpp"
 #include "assembly/seeding.hpp"
+#include "assembly/succession.hpp"
 #include "assembly/witness.hpp"
 #include "base/level.hpp"
 #include "base/no_throw.hpp"
@@ -33,7 +34,7 @@ Result<Founding> founding_of(const config::MemberOptions& options, StartPort& po
   return founding;
 }
 
-Result<FirstStart> plan_of(const Founding& founding) {
+Result<FirstStart> plan_of(const Founding& founding, StartPort& port) {
   const auto invalid = [](const std::string& what) {
     return Error(Errc::invalid_argument, "Seed::founding is invalid: " + what);
   };
@@ -56,14 +57,15 @@ Result<FirstStart> plan_of(const Founding& founding) {
   }
   if (!membership.contains(founding.self))
     return invalid("this member, " + to_string(founding.self) + ", is not among the members");
-  return FirstStart{{founding.cluster, founding.self, draw_store_id(), {}},
-                    std::make_shared<const Membership>(std::move(membership))};
+  return FirstStart{.identity = {founding.cluster, founding.self, StoreId{port.draw()}, {}},
+                    .membership = std::make_shared<const Membership>(membership),
+                    .heritage = find_lone_founder(founding.cluster, membership)};
 }
 
 Result<FirstStart> plan_without_seed(const config::MemberOptions& options, StartPort& port) {
   const auto founding = founding_of(options, port);
   if (!founding) return founding.error();
-  return plan_of(*founding);
+  return plan_of(*founding, port);
 }
 
 Error different_data(const Identity& self, ClusterId theirs, const std::string& member_directory) {
@@ -132,8 +134,17 @@ Result<void> check_seed_without_witnesses(const config::MemberOptions& options, 
 
 struct JoinRequest {
   config::ClusterMember self;
-  RemoteCluster cluster;
+  PeerAnswer cluster;
 };
+
+/// The members of today will be gone one day, so their store IDs remain as the history's origins.
+base::Heritage inherited_from(const PeerAnswer& answer) {
+  base::Heritage heritage = answer.heritage;
+  if (heritage.origins.empty()) heritage.origins = base::Heritage::of(answer.membership).origins;
+  if (heritage.lone_founders.empty())
+    heritage.add(find_lone_founder(answer.cluster, answer.membership));
+  return heritage;
+}
 
 Result<JoinRequest> ask_by_url(const config::MemberOptions& options, StartPort& port) {
   auto known = port.members(config::texts(options.initial_join), kJoinTimeout);
@@ -224,7 +235,7 @@ Result<FirstStart> plan_to_found(const config::MemberOptions& options,
   if (!seed) return std::move(seed).error();
   if (!seed->install) return Error(Errc::invalid_argument, "Seed::install is not set");
   const std::optional<Founding>& founding = seed->founding;
-  auto plan = founding ? plan_of(*founding) : plan_without_seed(options, port);
+  auto plan = founding ? plan_of(*founding, port) : plan_without_seed(options, port);
   if (!plan) return plan;
   if (auto valid = driver::check_seed({seed->last, plan->membership}); !valid) return valid.error();
   plan->membership = base::at_level(*plan->membership, seed->level);
@@ -280,7 +291,10 @@ Result<FirstStart> plan_to_join(const config::MemberOptions& options,
     if (admission) {
       const auto fits = check_added_role(asked->cluster.membership, admission->member, options);
       if (!fits) return fits.error();
-      return FirstStart{{admission->cluster, admission->member, draw_store_id(), {}}, nullptr};
+      return FirstStart{
+          .identity = {admission->cluster, admission->member, StoreId{port.draw()}, {}},
+          .membership = nullptr,
+          .heritage = inherited_from(asked->cluster)};
     }
     const auto now = port.now();
     if (admission.error() == Errc::invalid_option && now < end_for_dns &&
@@ -312,11 +326,13 @@ Result<Identity> plan_host(const config::MemberOptions& options,
     if (!asked) return asked.error();
     cluster = asked->cluster.cluster;
   }
-  return Identity{
-      .cluster = *cluster, .member = draw_host_id(), .store = draw_store_id(), .is_host = true};
+  return Identity{.cluster = *cluster,
+                  .member = NodeId{port.draw()},
+                  .store = StoreId{port.draw()},
+                  .is_host = true};
 }
 
-Result<std::optional<Caller>> listen_for_cluster(StartPort& port, LogSink& log) {
+Result<std::vector<Caller>> listen_for_cluster(StartPort& port, LogSink& log) {
   log.log(LogLevel::info, "founder_listens", "listening for a cluster that knows this address");
   return port.listen();
 }
@@ -338,15 +354,17 @@ Result<void> check_nobody_calls(const config::MemberOptions& options,
       (config::texts(options.listen_peer_urls) == usual &&
        config::texts(options.initial_advertise_peer_urls) == usual))
     return {};
-  const auto caller = listen_for_cluster(port, log);
-  if (!caller) return caller.error();
-  if (!*caller) return {};
-  if (is_cluster_implied(options)) return called_by(**caller, options);
-  // Options that name a cluster are no accident, so only that cluster's calls count.
+  const auto callers = listen_for_cluster(port, log);
+  if (!callers) return callers.error();
   const auto own = founding_of(options, port);
-  if (!own || own->self != (*caller)->callee) return {};
-  const Error called = called_by(**caller, options);
-  return Error(called.code(), called.message() + ", or choose another --initial-cluster-token");
+  for (const Caller& caller : *callers) {
+    const Error called = called_by(caller, options);
+    if (is_cluster_implied(options) && !caller.seeks_founder) return called;
+    // Options that name a cluster are no accident, so only that cluster's calls count.
+    if (own && own->self == caller.callee)
+      return Error(called.code(), called.message() + ", or choose another --initial-cluster-token");
+  }
+  return {};
 }
 
 bool is_cluster_implied(const config::MemberOptions& options) {

@@ -21,6 +21,7 @@ struct FirstStart {
   Identity identity;
   MembershipPtr membership;  ///< null: the member joins, and learns it from the leader
   std::optional<Seed> seed = {};
+  base::Heritage heritage = {};
 };
 
 /// Returns whether the options describe a member that was added to a running cluster.
@@ -59,9 +60,9 @@ struct FirstStart {
                                          std::optional<ClusterId> cluster,
                                          LogSink& log);
 
-/// A lone founder has nobody to ask whether its cluster exists, so it waits to be called. Errors:
+/// A lone founder has no peer to ask whether its cluster exists, so it waits to be called. Errors:
 /// those of StartPort::listen().
-[[nodiscard]] Result<std::optional<Caller>> listen_for_cluster(StartPort& port, LogSink& log);
+[[nodiscard]] Result<std::vector<Caller>> listen_for_cluster(StartPort& port, LogSink& log);
 /// Returns the refusal of an empty directory that a cluster calls.
 [[nodiscard]] Error called_by(const Caller& caller, const config::MemberOptions& options);
 /// Checks that no cluster calls a lone founder, which may be restarting in the wrong directory.

@@ -42,24 +42,29 @@ Result<bool> may_split(storage::Disk& disk,
   if (!has_flag && !is_recovery_planned(disk, directory, log_store)) return false;
   const auto known = driver::newest_membership(log_store, {});
   if (!known) return in_context("--force-new-cluster", known.error());
-  const std::string quorum = config::join(find_quorum(**known, identity, port));
-  if (quorum.empty())
-    return record_recovery(disk, directory, identity.cluster, **known).transform([] {
-      return true;
-    });
-  if (has_flag && launch.may_split_cluster) return true;
-  if (has_flag) {
-    return Error(
-        Errc::invalid_option,
-        "--force-new-cluster would split the cluster, which has a quorum with the members at " +
-            quorum + ". Start without the option. To give those members up, stop them first");
+  base::Heritage heritage = base::Heritage::of(**known);
+  heritage.add(read_heritage(disk, directory));
+  const auto [quorum, rivals] = find_survivors(**known, identity, heritage, port);
+  if (quorum.empty() && rivals.empty()) {
+    const auto written = write_heritage(disk, directory, heritage.bequeathed(identity.cluster));
+    return written.transform([] { return true; });
   }
-  launch.log_sink->log(
-      LogLevel::warn,
-      "recovery_dropped",
-      "the cluster has a quorum again, so this member returns to it, and is not "
-      "recovered. To give those members up, stop them, and order the recovery again",
-      {{"members", quorum}});
+  if (has_flag && launch.may_split_cluster && !quorum.empty()) return true;
+  const std::string members = config::join(quorum.empty() ? rivals : quorum);
+  const std::string obstacle =
+      quorum.empty() ? "has been recovered or restored already" : "has a quorum";
+  if (has_flag) {
+    return Error(Errc::invalid_option,
+                 "--force-new-cluster would split the cluster, which " + obstacle +
+                     " with the members at " + members +
+                     ". Start without the option. To give those members up, stop them first");
+  }
+  launch.log_sink->log(LogLevel::warn,
+                       "recovery_dropped",
+                       "the cluster " + obstacle +
+                           ", so this member is not recovered. To give those members up, stop "
+                           "them, and order the recovery again",
+                       {{"members", members}});
   return disk.remove_file(directory + kRecoveryPlan).transform([] { return false; });
 }
 
@@ -67,7 +72,8 @@ Result<void> force_new_cluster(storage::Disk& disk,
                                LogStorage& log_store,
                                Identity& identity,
                                bool has_sessions,
-                               const LaunchOptions& launch) {
+                               const LaunchOptions& launch,
+                               StartPort& port) {
   const config::MemberOptions& options = launch.member;
   LogSink& log = *launch.log_sink;
   const Member self{.id = identity.member,
@@ -76,7 +82,7 @@ Result<void> force_new_cluster(storage::Disk& disk,
   if (!plan) return in_context("--force-new-cluster", plan.error());
   // The new ID keeps the other members out if they come back, also those that an older copy of the
   // log does not know. It is written first, because a crash may interrupt what follows.
-  identity.cluster = draw_cluster_id();
+  identity.cluster = ClusterId{port.draw()};
   if (auto saved = write_identity(disk, options.data_dir + "/member/identity", identity); !saved)
     return in_context("--data-dir " + options.data_dir, saved.error());
   if (auto written = *plan ? log_store.write({&**plan, 1}) : Result<void>(); !written)

@@ -13,8 +13,9 @@
 namespace raftkit::assembly {
 
 /// Returns whether this start forms a new cluster, by --force-new-cluster or by a planned recovery.
-/// If the old cluster has no quorum, it records that as replaced, and otherwise it drops the plan.
-/// Errors: invalid_option, if the flag would split a quorum · those of the log and of Disk.
+/// If the old cluster has neither a quorum nor a successor, it records that as replaced, and
+/// otherwise it drops the plan. Errors: invalid_option, if the flag would split a quorum, or make a
+/// second successor · those of the log and of Disk.
 [[nodiscard]] Result<bool> may_split(storage::Disk& disk,
                                      LogStorage& log_store,
                                      const Identity& identity,
@@ -28,7 +29,8 @@ namespace raftkit::assembly {
                                              LogStorage& log_store,
                                              Identity& identity,
                                              bool has_sessions,
-                                             const LaunchOptions& launch);
+                                             const LaunchOptions& launch,
+                                             StartPort& port);
 
 /// Makes the next start force a new cluster. `last` is the end of the member's log.
 [[nodiscard]] Result<void> plan_recovery(storage::Disk& disk,

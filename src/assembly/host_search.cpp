@@ -1,5 +1,6 @@
 #include "assembly/host_search.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <thread>
 
@@ -49,6 +50,23 @@ class Search {
   std::atomic<bool> is_done_ = true;
   std::jthread thread_;
 };
+
+/// A cluster with another token may look for its former founder at this address for ever.
+Result<std::optional<Caller>> await_own_cluster(const placement::ServiceMark& own,
+                                                StartPort& port,
+                                                LogSink& log) {
+  const auto has_other_token = [&own](const FoundHost& each) {
+    return each.greeting.service.token != 0 && each.greeting.service.token != own.token;
+  };
+  const auto callers = listen_for_cluster(port, log);
+  if (!callers) return callers.error();
+  for (const Caller& each : *callers) {
+    if (!each.seeks_founder ||
+        std::ranges::none_of(find_hosts(each.peer_urls, port), has_other_token))
+      return std::optional(each);
+  }
+  return std::optional<Caller>();
+}
 
 }  // namespace
 
@@ -101,7 +119,7 @@ Result<FoundCluster> find_cluster(const config::MemberOptions& options,
     is_open = is_open_after_asking(urls);
   bool has_listened = false;
   if (is_open && listens) {
-    const auto caller = listen_for_cluster(port, log);
+    const auto caller = await_own_cluster(own, port, log);
     if (!caller) return caller.error();
     has_listened = !*caller;
     is_open_after_asking(*caller ? (*caller)->peer_urls : urls);

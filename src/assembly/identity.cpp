@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <random>
 #include <string_view>
 
 #include "raftkit/detail/text.hpp"
@@ -105,14 +104,6 @@ std::string strangers(storage::Disk& disk, const std::string& directory) {
   return found;
 }
 
-std::uint64_t draw() {
-  std::random_device device;
-  while (true) {
-    const std::uint64_t drawn = (std::uint64_t{device()} << 32) | device();
-    if (drawn != 0) return drawn;
-  }
-}
-
 }  // namespace
 
 Result<void> write_identity(storage::Disk& disk,
@@ -176,18 +167,6 @@ Result<void> check_owner(const Identity& identity,
   return Error(Errc::invalid_option,
                "--data-dir " + options.data_dir + " belongs to member " + owner->name +
                    ", not to --name " + options.name + ": give each member its own directory");
-}
-
-StoreId draw_store_id() {
-  return StoreId{draw()};
-}
-
-ClusterId draw_cluster_id() {
-  return ClusterId{draw()};
-}
-
-NodeId draw_host_id() {
-  return NodeId{draw()};
 }
 
 }  // namespace raftkit::assembly

@@ -48,11 +48,4 @@ struct Identity {
                                        const config::InitialCluster& cluster,
                                        const config::MemberOptions& options);
 
-// Random, never 0.
-[[nodiscard]] StoreId draw_store_id();
-/// Of a cluster that does not begin with --initial-cluster.
-[[nodiscard]] ClusterId draw_cluster_id();
-/// Of a host that is added to a running cluster.
-[[nodiscard]] NodeId draw_host_id();
-
 }  // namespace raftkit::assembly

@@ -31,8 +31,10 @@ using assembly::with_remedy;
 /// One launch; its steps in the order of the functions.
 class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
  public:
-  Launcher(boost::asio::any_io_executor executor, LaunchOptions options)
-      : Startup(std::move(options)), executor_(std::move(executor)) {}
+  Launcher(boost::asio::any_io_executor executor,
+           LaunchOptions options,
+           assembly::Surroundings around = {})
+      : Startup(std::move(options), std::move(around)), executor_(std::move(executor)) {}
 
   Result<std::unique_ptr<Instance>> run() {
     auto done = take_steps({&Launcher::check_options,
@@ -208,24 +210,57 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
     if (!plan) return std::move(plan).error();
     first_start_ = *std::move(plan);
     is_new_ = !first_start_->seed || !first_start_->seed->founding;
-    if (auto recorded = record_source(); !recorded) return recorded;
+    if (auto recorded = record_heritage(); !recorded) return recorded;
     return joins || first_start_->seed ? Result<void>() : check_founder();
   }
 
-  /// An offline restore cannot ask the backup's source, so it replaces nobody.
-  Result<void> record_source() {
+  /// An offline restore cannot ask the backup's source, and leaves that to the member's next start.
+  Result<void> record_heritage() {
     const std::string& file = options_.member.initial_backup;
-    MembershipPtr source;
-    if (first_start_->seed && !is_offline_ && !file.empty()) {
-      const auto backup = open_backup(file, {&disk_});
-      if (!backup) return in_context("--initial-backup", backup.error());
-      source = (*backup)->meta().membership;
-    }
-    return assembly::record_restore(disk_,
-                                    options_.member,
-                                    source ? *source : Membership(),
-                                    assembly::SourceKind::members,
-                                    *port());
+    auto done = assembly::write_heritage(disk_, options_.member.data_dir, first_start_->heritage);
+    if (done && disk_.exists(path("source"))) done = disk_.remove_file(path("source"));
+    if (!done || !first_start_->seed || file.empty()) return done;
+    const auto backup = open_backup(file, {&disk_});
+    if (!backup) return in_context("--initial-backup", backup.error());
+    const MembershipPtr source = (*backup)->meta().membership;
+    if (source == nullptr) return {};
+    if (is_offline_)
+      return storage::write_file_atomically(disk_, path("source"), encode(*source).span());
+    return replace_source(*source, *first_start_->membership, first_start_->identity.member);
+  }
+
+  Result<void> replace_source(const Membership& source, const Membership& founders, NodeId self) {
+    assembly::Restore restore{
+        .backup = options_.member.initial_backup, .source = source, .self = self};
+    for (const Member& each : founders.members)
+      (each.id == self ? restore.own_urls : restore.founder_urls).append_range(each.peer_urls);
+    auto heritage = assembly::review_restore(restore, *port());
+    if (!heritage) return heritage.error();
+    heritage->add(assembly::read_heritage(disk_, options_.member.data_dir));
+    return assembly::write_heritage(disk_, options_.member.data_dir, *heritage);
+  }
+
+  Result<void> finish_offline_restore() {
+    if (!disk_.exists(path("source"))) return {};
+    const auto text = storage::read_file(disk_, path("source"), kMaxMembershipBytes);
+    const auto source = text ? decode_membership(Bytes::copy_of(*text)) : text.error();
+    if (!source) return in_context(path("source"), source.error());
+    const auto founders = driver::newest_membership(*log_store_, {});
+    if (!founders) return founders.error();
+    return replace_source(*source, **founders, identity_->member)
+        .and_then([this] { return disk_.remove_file(path("source")); })
+        .and_then([this] { return disk_.sync_directory(member_directory()); });
+  }
+
+  /// A cluster of 0.8.0 has no record of its lone founder. A full disk must not stop the start.
+  void remember_lone_founder() {
+    base::Heritage own = assembly::read_heritage(disk_, options_.member.data_dir);
+    if (!own.lone_founders.empty()) return;
+    const auto loaded = log_store_->load({});
+    if (!loaded || !*loaded) return;
+    own.add(assembly::find_lone_founder(identity_->cluster, *loaded->value().snapshot.membership));
+    if (!own.lone_founders.empty())
+      static_cast<void>(assembly::write_heritage(disk_, options_.member.data_dir, own));
   }
 
   [[nodiscard]] Result<void> check_founder() const {
@@ -324,12 +359,15 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
             assembly::check_log_is_begun(*log_store_, path_of(*log_kind_), path("identity"));
         !used)
       return used;
+    if (auto finished = finish_offline_restore(); !finished) return finished;
+    remember_lone_founder();
     const auto splits = assembly::may_split(disk_, *log_store_, *identity_, options_, *port());
     if (!splits) return splits.error();
     if (!*splits)
       return assembly::check_not_alone(*identity_, options_.member, *log_store_, {GroupId{}});
     const bool has_sessions = instance_->state_machine().clock_of_sessions() != nullptr;
-    return assembly::force_new_cluster(disk_, *log_store_, *identity_, has_sessions, options_);
+    return assembly::force_new_cluster(
+        disk_, *log_store_, *identity_, has_sessions, options_, *port());
   }
 
   /// Also at a first start, where the option does nothing, and before the cluster can grow again.
@@ -352,6 +390,9 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
                    "LaunchOptions::tune must not change self.is_witness: set "
                    "MemberOptions::witness instead");
     }
+    // The backup of a lone founder names it anyway.
+    if (const base::Heritage own = heritage(); !own.origins.empty() || !own.predecessors.empty())
+      node.self.attributes[base::kHeritageAttribute] = own.text();
     // Clients must never be sent to a witness.
     if (is_witness()) node.self.attributes.erase(std::string(kClientUrlsAttribute));
     if (has_own_identity(node) && node.bootstrap == nullptr && !node.join) return node;
@@ -414,6 +455,12 @@ Result<std::unique_ptr<Instance>> launch(boost::asio::any_io_executor executor,
                                          LaunchOptions options) {
   return base::no_throw(Errc::io_error,
                         [&] { return Launcher(std::move(executor), std::move(options)).run(); });
+}
+
+Result<std::unique_ptr<Instance>> assembly::launch_in(Surroundings around,
+                                                      boost::asio::any_io_executor executor,
+                                                      LaunchOptions options) {
+  return Launcher(std::move(executor), std::move(options), std::move(around)).run();
 }
 
 Result<void> initialise(LaunchOptions options) {

@@ -60,7 +60,8 @@ std::string state_directory_of(const config::MemberOptions& member, GroupId grou
 /// Performs one launch_host(). The functions are its steps, in their order.
 class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
  public:
-  explicit HostLauncher(HostLaunchOptions options) : Startup(std::move(options)) {
+  explicit HostLauncher(HostLaunchOptions options, assembly::Surroundings around = {})
+      : Startup(std::move(options), std::move(around)) {
     if (options_.transport) opens_peer_port_ = false;
   }
 
@@ -212,11 +213,20 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
       log_ignored_backup("this host joins a running cluster, which sends it the data");
     auto taken = options_.placement ? assembly::take_cluster_backup(disk_, options_, *port())
                                     : Result<void>();
+    if (taken) taken = inherit_from_contacts();
     if (!taken) return taken;
     member.initial_cluster_token = given_token + assembly::token_suffix(disk_, member);
     auto planned = assembly::plan_host(member, *port(), *cluster, *options_.log_sink);
     if (!planned) return std::move(planned).error();
     identity_ = *std::move(planned);
+    return {};
+  }
+
+  Result<void> inherit_from_contacts() {
+    for (const PeerAddress& each : setup_.contacts) {
+      if (const auto answer = port()->members(each.peer_urls, std::chrono::seconds(1)))
+        return assembly::write_heritage(disk_, options_.member.data_dir, answer->heritage);
+    }
     return {};
   }
 
@@ -250,6 +260,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   Result<void> plan_placement() {
     const PlacementOptions& given = options_.placement.value();
     setup_.options = given;
+    setup_.heritage = heritage();
     setup_.founding_hosts = given.founders.empty() ? identity_->founders : given.founders;
     setup_.balances_leaders = host_options_.balance_leaders && !host_options_.rank;
     setup_.set_aside = assembly::setting_aside(disk_, options_.member);
@@ -283,8 +294,13 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
         return fits.error();
       setup_.contacts = placement::hosts_of(identity_->cluster, found);
     }
-    if (!addresses_.empty() && options_.tunnel == nullptr)
+    if (around_.port != nullptr) {
+      setup_.find_hosts = [urls = addresses_, own = port()] {
+        return assembly::find_hosts(urls, *own);
+      };
+    } else if (!addresses_.empty() && options_.tunnel == nullptr) {
       setup_.find_hosts = assembly::searching(addresses_, port());
+    }
     return {};
   }
 
@@ -391,6 +407,12 @@ Result<std::unique_ptr<HostInstance>> launch_host(boost::asio::any_io_executor e
                                                   HostLaunchOptions options) {
   return base::no_throw(Errc::io_error,
                         [&] { return HostLauncher(std::move(options)).run(std::move(executor)); });
+}
+
+Result<std::unique_ptr<HostInstance>> assembly::launch_in(Surroundings around,
+                                                          boost::asio::any_io_executor executor,
+                                                          HostLaunchOptions options) {
+  return HostLauncher(std::move(options), std::move(around)).run(std::move(executor));
 }
 
 }  // namespace raftkit

@@ -1,5 +1,6 @@
 #include "assembly/placed_host.hpp"
 
+#include <algorithm>
 #include <sstream>
 
 #include "raftkit/detail/text.hpp"
@@ -207,21 +208,27 @@ Result<void> take_cluster_backup(storage::Disk& disk, HostLaunchOptions& options
   config::MemberOptions& member = options.member;
   const std::string copy = manifest_copy_in(member);
   if (member.initial_backup.empty() || is_joining(member)) {
-    if (auto cleared = record_restore(disk, member, {}, SourceKind::hosts, port); !cleared)
-      return cleared;
+    if (auto cleared = write_heritage(disk, member.data_dir, {}); !cleared) return cleared;
     return disk.exists(copy) ? disk.remove_file(copy) : Result<void>();
   }
   auto manifest = verified_manifest(disk, options);
   if (!manifest) return in_context("--initial-backup " + member.initial_backup, manifest.error());
   const auto saved = placement::read_saved_hosts(disk, member.initial_backup);
   if (!saved) return in_context("--initial-backup", saved.error());
-  Membership source;
+  Restore restore{.kind = Restore::Kind::hosts,
+                  .backup = member.initial_backup,
+                  .source = {},
+                  .own_urls = config::texts(member.initial_advertise_peer_urls),
+                  .founder_urls = urls_to_ask(member)};
+  std::ranges::sort(restore.own_urls);
+  Membership& source = restore.source;
   for (const auto& [id, host] : saved->hosts) {
     if (!host.is_dead && !host.is_retired) source.voters.push_back(id);
     source.members.push_back(host.member);
   }
-  if (auto recorded = record_restore(disk, member, source, SourceKind::hosts, port); !recorded)
-    return recorded;
+  const auto heritage = review_restore(restore, port);
+  if (!heritage) return heritage.error();
+  if (auto recorded = write_heritage(disk, member.data_dir, *heritage); !recorded) return recorded;
   manifest->range.reset();  // It has been checked, and would keep a host from a rollback.
   const std::string text = manifest->text();
   return storage::write_file_atomically(disk, copy, std::as_bytes(std::span(text)));
@@ -236,8 +243,8 @@ Result<bool> withdraw_replaced_mark(storage::Disk& disk, const config::MemberOpt
         .transform([] { return true; });
   }
   return Error(Errc::history_mismatch,
-               "a restore has replaced the cluster of --data-dir " + member.data_dir +
-                   placement::kChooseSide);
+               "the host of --data-dir " + member.data_dir +
+                   " has met another history of its cluster, after a restore" + base::kChooseSide);
 }
 
 Result<void> remember_contacts(storage::Disk& disk,

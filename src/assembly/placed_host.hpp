@@ -9,13 +9,13 @@
 
 namespace raftkit::assembly {
 
-/// At a host's first start, verifies --initial-backup, keeps a copy of its manifest, and calls
-/// record_restore().
+/// At a host's first start, verifies --initial-backup, keeps a copy of its manifest, and records
+/// what review_restore() returns.
 [[nodiscard]] Result<void> take_cluster_backup(storage::Disk& disk,
                                                HostLaunchOptions& options,
                                                StartPort& port);
 
-/// Returns whether the host had met its cluster's successor, which --withdraw-verdict has now made
+/// Returns whether the host had met another history, which --withdraw-verdict has now made
 /// it forget. Errors: history_mismatch, without that option · those of Disk.
 [[nodiscard]] Result<bool> withdraw_replaced_mark(storage::Disk& disk,
                                                   const config::MemberOptions& member);

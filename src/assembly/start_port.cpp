@@ -1,5 +1,6 @@
 #include "assembly/start_port.hpp"
 
+#include <random>
 #include <thread>
 #include <utility>
 
@@ -15,9 +16,9 @@ class TcpStartPort final : public StartPort {
  public:
   explicit TcpStartPort(TcpTransportOptions options) : options_(std::move(options)) {}
 
-  [[nodiscard]] Result<RemoteCluster> ask(const std::string& url,
-                                          std::chrono::milliseconds timeout,
-                                          const std::string& address) override {
+  [[nodiscard]] Result<PeerAnswer> ask(const std::string& url,
+                                       std::chrono::milliseconds timeout,
+                                       const std::string& address) override {
     const auto tls = Tls::open(options_.tls, null_log_sink());
     if (!tls) return Error(Errc::peer_unreachable, tls.error().message());
     NameLookup fixed;
@@ -36,15 +37,21 @@ class TcpStartPort final : public StartPort {
   }
   [[nodiscard]] bool has_tunnel() const override { return options_.tunnel != nullptr; }
 
-  [[nodiscard]] Result<std::optional<Caller>> listen() override {
-    const auto hello = transport::await_first_caller(options_);
-    if (!hello) return hello.error();
-    return hello->transform(
-        [](const auto& said) { return Caller{said.cluster, said.peer_urls, said.to}; });
+  [[nodiscard]] Result<std::vector<Caller>> listen() override {
+    const auto hellos = transport::await_callers(options_);
+    if (!hellos) return hellos.error();
+    std::vector<Caller> callers;
+    for (const transport::Hello& each : *hellos)
+      callers.push_back({each.cluster, each.peer_urls, each.to, each.seeks_founder});
+    return callers;
   }
 
   [[nodiscard]] Time now() const override { return std::chrono::steady_clock::now(); }
   void wait(std::chrono::milliseconds time) override { std::this_thread::sleep_for(time); }
+  [[nodiscard]] std::uint64_t draw() override {
+    std::random_device device;
+    return std::uniform_int_distribution<std::uint64_t>(1)(device);
+  }
 
  private:
   const TcpTransportOptions options_;
@@ -52,8 +59,8 @@ class TcpStartPort final : public StartPort {
 
 }  // namespace
 
-Result<RemoteCluster> StartPort::members(const std::vector<std::string>& urls,
-                                         std::chrono::milliseconds timeout) {
+Result<PeerAnswer> StartPort::members(const std::vector<std::string>& urls,
+                                      std::chrono::milliseconds timeout) {
   Errc code = Errc::peer_unreachable;
   std::string failures;
   for (const std::string& url : urls) {

@@ -24,11 +24,13 @@
 #include "assembly/program_record.hpp"
 #include "assembly/start_port.hpp"
 #include "assembly/succession.hpp"
+#include "assembly/surroundings.hpp"
 #include "base/no_throw.hpp"
 #include "base/text/text.hpp"
 #include "config/guards.hpp"
 #include "control/control.hpp"
 #include "control/local_socket.hpp"
+#include "transport/tcp/heritage_transport.hpp"
 
 namespace raftkit::assembly {
 
@@ -47,7 +49,8 @@ inline void apply_group_settings(const config::MemberOptions& member, NodeOption
 template <class Options, class Settings>
 class Startup {
  protected:
-  explicit Startup(Options options) : options_(std::move(options)), disk_(choose_disk()) {
+  Startup(Options options, Surroundings around)
+      : around_(std::move(around)), options_(std::move(options)), disk_(choose_disk()) {
     if (!options_.log_sink) options_.log_sink = null_log_sink();
     events_ = std::make_shared<control::RecentEvents>(options_.log_sink);
     std::string& name = options_.member.program_name;
@@ -133,10 +136,21 @@ class Startup {
   [[nodiscard]] Result<TransportFactory> transport(const NodeOptions& node) const {
     const TcpTransportOptions tcp = tcp_options(node);
     if (auto valid = tcp.validate(); !valid) return std::move(valid).error();
-    const auto replaced = read_predecessors(disk_, options_.member.data_dir);
-    return TransportFactory([tcp, replaced, sink = events_](boost::asio::any_io_executor strand) {
-      return transport::make_successor_transport(std::move(strand), tcp, sink, replaced);
-    });
+    if (around_.transport)
+      return TransportFactory(
+          [make = around_.transport, own = heritage()](const auto&) { return make(own); });
+    return TransportFactory(
+        [tcp, own = heritage(), sink = events_](boost::asio::any_io_executor strand) {
+          return transport::make_heritage_transport(std::move(strand), tcp, sink, own);
+        });
+  }
+
+  /// A recovery that failed before it had drawn the new ID has replaced nothing.
+  [[nodiscard]] base::Heritage heritage() const {
+    base::Heritage stored = read_heritage(disk_, options_.member.data_dir);
+    std::erase_if(stored.predecessors,
+                  [this](const auto& each) { return each.cluster == identity_->cluster; });
+    return stored;
   }
 
   [[nodiscard]] TcpTransportOptions tcp_options(const NodeOptions& node) const {
@@ -185,7 +199,7 @@ class Startup {
   }
   /// It has the TLS files only after open_member().
   [[nodiscard]] std::shared_ptr<StartPort> port() const {
-    return make_tcp_start_port(tcp_options({}));
+    return around_.port != nullptr ? around_.port : make_tcp_start_port(tcp_options({}));
   }
   [[nodiscard]] std::string member_directory() const {
     return options_.member.data_dir + "/member";
@@ -195,6 +209,7 @@ class Startup {
     options_.log_sink->log(level, event, text);
   }
 
+  Surroundings around_;  // empty outside a simulation
   Options options_;
   std::unique_ptr<storage::Disk> unsynced_disk_;
   storage::Disk& disk_;
@@ -207,7 +222,7 @@ class Startup {
   bool announces_move_ = false;
   std::function<std::string()> greet_;
   std::function<void()> on_ready_;
-  bool opens_peer_port_ = options_.tunnel == nullptr;
+  bool opens_peer_port_ = options_.tunnel == nullptr && !around_.transport;
 
  private:
   /// The program may change its working directory later. Its own disk may have other paths.

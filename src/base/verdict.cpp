@@ -21,8 +21,9 @@ const char* words_for(Verdict::Reason reason) {
       return "another process runs as this member";
     case Reason::outdated:
       return "its side of the cluster lacks a membership change in which it has taken part";
-    case Reason::replaced:
-      return "a recovery or a restore has replaced its cluster";
+    case Reason::other_history:
+      return "its side has met another history of its cluster, after a recovery, a restore or a "
+             "fork";
   }
   return "";
 }
@@ -39,7 +40,7 @@ std::optional<Verdict> Verdict::in_vote(std::optional<NodeId> vote) {
   if (vote < kUnknownVote) return std::nullopt;
   if (~vote->value < older.size()) return Verdict(older.at(~vote->value), {});
   const auto why = static_cast<Reason>(vote->value >> kReasonShift & 0xffU);
-  if (why < Reason::lost_entries || why > Reason::replaced) return std::nullopt;
+  if (why < Reason::lost_entries || why > Reason::other_history) return std::nullopt;
   return Verdict(why, *vote);
 }
 

@@ -19,7 +19,7 @@ struct Verdict {
     only_copy = 3,
     duplicate = 4,
     outdated = 5,
-    replaced = 6,
+    other_history = 6,
   };
 
   Verdict(Reason why, NodeId by) : reason(why), accuser(static_cast<std::uint32_t>(by.value)) {}

@@ -70,6 +70,7 @@ class Driver final : public DriverState,
   void propose(Bytes command, ProposeHandler handler, const ProposalTerms& terms = {});
   void read_index(ReadHandler handler, detail::CallPtr call = {});
   void read_membership(ReadHandler handler) override;
+  void contest(NodeId accuser, const std::string& why) override;
   /// Answered with the applied index once it has reached `index`. Errors: timed_out · overloaded ·
   /// stopped.
   void wait_applied(Index index,

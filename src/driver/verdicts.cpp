@@ -1,6 +1,7 @@
 // What a driver does when its peers doubt it: the rules H3 to H5 of docs/protocol.md.
 #include <utility>
 
+#include "base/heritage.hpp"
 #include "driver/driver.hpp"
 
 namespace raftkit::driver {
@@ -11,14 +12,8 @@ void Driver::on_rejected(const PeerReport& report) {
   // A host that only calls itself this member says nothing about the member's own connection.
   if (report.by != PeerReport::By::peer) return;
   if (report.error == Errc::store_mismatch) return on_other_directory(report);
-  if (report.error == Errc::history_mismatch && !options_.is_hosted) {
-    return stop_with_verdict(
-        {report.error.code(),
-         report.error.message() +
-             ". This data directory may have writes that the new cluster lacks. To join that "
-             "cluster, move the directory away, and add this member there"},
-        {base::Verdict::Reason::replaced, report.peer});
-  }
+  if (report.error == Errc::history_mismatch && !options_.is_hosted)
+    return contest(report.peer, report.error.message());
   if (!membership()->contains(report.peer)) return;
   if (report.error == Errc::duplicate_member &&
       contacts_.is_duplicate(report.peer, options_.self, *membership())) {
@@ -76,6 +71,14 @@ void Driver::on_older_copy(NodeId accuser) {
                     {base::Verdict::Reason::duplicate, accuser});
 }
 
+/// The peers hear of it only this once. A member that repeated it would undo their withdrawals.
+void Driver::contest(NodeId accuser, const std::string& why) {
+  if (life_.is_over()) return;
+  if (!probation_.verdict()) reports_.send_contest();
+  stop_with_verdict({Errc::history_mismatch, why + base::kChooseSide},
+                    {base::Verdict::Reason::other_history, accuser});
+}
+
 // --- storing a verdict
 
 void Driver::stop_with_verdict(Error error, base::Verdict verdict) {
@@ -85,7 +88,8 @@ void Driver::stop_with_verdict(Error error, base::Verdict verdict) {
   if (options_.waits_with_verdict && !repairs_.lacks_entries())
     return wait_with_verdict(error, verdict);
   reports_.send_last_report(error);
-  life_.fail({error.code(), error.message() + kWithdrawVerdict});
+  const bool names_remedy = verdict.reason == base::Verdict::Reason::other_history;
+  life_.fail({error.code(), error.message() + (names_remedy ? "" : kWithdrawVerdict)});
   life_.hide_failure(now_ + timeouts_for_the_disk * options_.raft.election_timeout_ticks);
   writes_.drop_withheld();
   write_vote(kLossRecord, verdict.as_vote());

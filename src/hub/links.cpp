@@ -140,7 +140,7 @@ void Links::on_report(const PeerReport& report) {
       if (report.error != Errc::member_mismatch) link.alive_until = repeated_at;
       if (report.error == Errc::duplicate_member) clone_ = {report, now_};
       if (report.error == Errc::history_mismatch && report.by == PeerReport::By::peer)
-        successor_ = report.error;
+        other_history_ = report.error;
       break;
     case PeerState::dropping:
       break;

@@ -101,8 +101,8 @@ class Links {
   };
   /// Returns the last refusal of a second process with one host's ID.
   [[nodiscard]] const std::optional<Clone>& clone() const { return clone_; }
-  /// Returns the refusal of a host whose cluster has replaced this one's.
-  [[nodiscard]] const std::optional<Error>& successor() const { return successor_; }
+  /// Returns the refusal of a host that has another history of this cluster.
+  [[nodiscard]] const std::optional<Error>& other_history() const { return other_history_; }
   [[nodiscard]] bool cannot_write(NodeId host) const;
   [[nodiscard]] bool knows_one_that_cannot_write() const;
   [[nodiscard]] bool says_cannot_write() const { return cannot_write_; }
@@ -162,7 +162,7 @@ class Links {
   std::map<NodeId, std::vector<std::string>> former_urls_;
   std::map<NodeId, std::vector<std::string>> listed_;
   std::optional<Clone> clone_;
-  std::optional<Error> successor_;
+  std::optional<Error> other_history_;
   std::uint64_t misdirected_until_ = 0;
   std::uint64_t origin_ = 0;
   std::map<NodeId, std::uint64_t> foreign_;  // with the tick of the last beat

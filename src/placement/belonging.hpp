@@ -13,12 +13,6 @@
 
 namespace raftkit::placement {
 
-/// Ends the message of a host whose cluster was replaced.
-inline constexpr const char* kChooseSide =
-    ". This data directory may have writes that the new cluster lacks. To join that cluster, move "
-    "the directory away. To go on with the old cluster instead, stop the new one, and start this "
-    "host once with --withdraw-verdict";
-
 /// What a host says about its cluster to one that asks.
 struct Greeting {
   enum class Stage : std::uint8_t {

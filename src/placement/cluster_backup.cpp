@@ -30,24 +30,6 @@ std::string single_spaced(const std::string& text) {
   return result;
 }
 
-Result<std::string> hash_of_file(storage::Disk& disk, const std::string& path) {
-  const auto file = disk.open_readable(path);
-  if (!file) return file.error();
-  std::vector<std::byte> buffer(std::size_t{1} << 20);
-  std::uint64_t offset = 0;
-  const auto hash = config::sha256([&]() -> Result<std::span<std::byte>> {
-    const auto count = (*file)->read_at(offset, buffer);
-    if (!count) return count.error();
-    offset += *count;
-    return std::span(buffer).first(*count);
-  });
-  if (!hash) return hash.error();
-  std::string digits;
-  for (const char each : *hash)
-    digits += format_text("{:02x}", static_cast<unsigned char>(each));
-  return digits;
-}
-
 /// The state of a group from a cut, or with an empty part from any of its replicas.
 class FetchedState final : public SnapshotSource {
  public:
@@ -247,12 +229,7 @@ class ClusterBackup {
             format_text("the backup of group {}: {}", group.value, written.error().message()));
     }
     if (auto synced = disk_.sync_directory(directory_); !synced) return synced;
-    const HostListPtr list = cluster_.list();
-    const Bytes hosts =
-        base::encode_record(HostList{.version = {}, .hosts = list->hosts, .origin = list->origin});
-    if (auto saved = storage::write_file_atomically(disk_, directory_ + kHostsName, hosts.span());
-        !saved)
-      return saved;
+    if (auto saved = write_saved_hosts(disk_, directory_, cluster_); !saved) return saved;
     const std::string text = manifest.text();
     return storage::write_file_atomically(
         disk_, directory_ + kManifestName, std::as_bytes(std::span(text)));
@@ -344,6 +321,37 @@ Result<void> Manifest::verify(storage::Disk& disk,
   if (*hash == hashes.at(group)) return {};
   return Error(Errc::corrupt_data,
                path + " is damaged, or belongs to another group or backup: copy it again");
+}
+
+Result<std::string> hash_of_file(storage::Disk& disk, const std::string& path) {
+  const auto file = disk.open_readable(path);
+  if (!file) return file.error();
+  std::vector<std::byte> buffer(std::size_t{1} << 20);
+  std::uint64_t offset = 0;
+  const auto hash = config::sha256([&]() -> Result<std::span<std::byte>> {
+    const auto count = (*file)->read_at(offset, buffer);
+    if (!count) return count.error();
+    offset += *count;
+    return std::span(buffer).first(*count);
+  });
+  if (!hash) return hash.error();
+  std::string digits;
+  for (const char each : *hash)
+    digits += format_text("{:02x}", static_cast<unsigned char>(each));
+  return digits;
+}
+
+Result<void> write_saved_hosts(storage::Disk& disk,
+                               const std::string& directory,
+                               const Placement& cluster) {
+  const HostListPtr list = cluster.list();
+  HostList source{.version = {}, .hosts = list->hosts, .origin = list->origin};
+  base::Heritage heritage = cluster.heritage();
+  heritage.origins = {list->origin};
+  if (!source.hosts.empty())
+    source.hosts.begin()->second.member.attributes[base::kHeritageAttribute] = heritage.text();
+  return storage::write_file_atomically(
+      disk, directory + kHostsName, base::encode_record(source).span());
 }
 
 Result<HostList> read_saved_hosts(storage::Disk& disk, const std::string& directory) {

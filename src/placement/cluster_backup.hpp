@@ -42,6 +42,13 @@ struct Manifest {
       {};  ///< It is written only beside `range`, which release 0.7.0 lacks too.
 };
 
+/// Returns the hash by which a manifest names the file. Errors: those of Disk.
+[[nodiscard]] Result<std::string> hash_of_file(storage::Disk& disk, const std::string& path);
+
+/// Errors: those of Disk.
+[[nodiscard]] Result<void> write_saved_hosts(storage::Disk& disk,
+                                             const std::string& directory,
+                                             const Placement& cluster);
 /// Returns the hosts and the origin of the cluster that a backup was taken from. A backup of 0.8.0
 /// or earlier has neither. Errors: corrupt_data · those of Disk.
 [[nodiscard]] Result<HostList> read_saved_hosts(storage::Disk& disk, const std::string& directory);

@@ -58,6 +58,7 @@ class Placement final : public runtime::HostLayer {
   [[nodiscard]] HostListPtr list() const;
   [[nodiscard]] runtime::Engine& engine() const { return site_.engine(); }
   [[nodiscard]] const PlacementOptions& options() const { return site_.setup().options; }
+  [[nodiscard]] const base::Heritage& heritage() const { return site_.setup().heritage; }
 
   // Only the strand may call these five.
   [[nodiscard]] Greeting greeting() const { return founding_.greeting(); }

@@ -47,6 +47,14 @@ Rules Site::make_rules() const {
 void Site::start() {
   manager_.set_cluster_hold(setup_.held_level);
   if (dynamic_cast<base::ReserveLog*>(&engine_.log()) != nullptr) engine_.hub().open_reserve();
+  has_run_before_ = origin() != 0;
+  engine_.set_standing(*this);
+  requests().serve(runtime::Topic::verdict, [this](NodeId from, const Bytes&, auto reply) {
+    reply(Bytes());
+    contest(from,
+            {Errc::history_mismatch,
+             "host " + to_string(from) + " has met another history of this cluster"});
+  });
   connect();
 }
 
@@ -61,8 +69,27 @@ void Site::tick() {
   belonging_.set_contested(self_.is_founder && list_->hosts.size() == 1 &&
                            (links().foreign_caller() || links().is_mistaken_for_another()));
   stop_if_clone();
-  if (const auto& told = links().successor())
-    stop_with_mark(setup_.mark_as_replaced, {told->code(), told->message() + kChooseSide});
+  if (const auto& told = links().other_history()) contest({}, *told);
+}
+
+/// Old hosts that still run call a restored founder within a second. It has acknowledged nothing
+/// then, so they stop alone.
+base::Standing Site::standing() const {
+  using enum base::Standing::Stage;
+  if (is_marked_) return {barred, origin()};
+  if (origin() == 0 || (!has_run_before_ && now_ < ticks_in(std::chrono::seconds(2))))
+    return {founding, origin()};
+  const hub::HubStatus groups = engine_.hub().status();
+  const bool serves = is_informed_ && !is_impostor() && groups.leaderless < groups.groups;
+  return {serves ? serving : begun, origin()};
+}
+
+/// The other hosts of this side may know no address of the other side.
+void Site::contest(NodeId /*peer*/, const Error& why) {
+  if (is_marked_) return;
+  for (const NodeId host : without(peers(), id()))
+    requests().ask(host, runtime::Topic::verdict, {}, timeout_ticks(), [](const Result<Bytes>&) {});
+  stop_with_mark(setup_.mark_as_replaced, {why.code(), why.message() + base::kChooseSide});
 }
 
 /// Otherwise it would take the original's place at that one's next restart.

@@ -6,6 +6,7 @@
 
 #include "raftkit/placement.hpp"
 
+#include "base/heritage.hpp"
 #include "placement/belonging.hpp"
 #include "placement/plan.hpp"
 #include "runtime/group_manager.hpp"
@@ -59,13 +60,14 @@ struct Setup {
   /// Keeps this directory from starting again. It may block.
   std::function<void()> mark_as_clone = [] {};
   std::function<void()> mark_as_replaced = [] {};  ///< may block
+  base::Heritage heritage = {};                    ///< for backups
 };
 
 [[nodiscard]] History history_of(const driver::Driver& replica);
 
 /// The other parts of the placement reach single replicas through it, but neither the engine nor
 /// the manager of groups. Owner: the engine's strand, unless a method says otherwise.
-class Site {
+class Site final : private base::StandingPort {
  public:
   Site(runtime::GroupManager& host, Setup given);
 
@@ -195,6 +197,11 @@ class Site {
   void store_range();
   void store_addresses();
   void stop_if_clone();
+  [[nodiscard]] base::Standing standing() const override;
+  [[nodiscard]] bool is_former_founder(NodeId peer) const override {
+    return list_->former_founders.contains(peer);
+  }
+  void contest(NodeId peer, const Error& why) override;
   void stop_with_mark(const std::function<void()>& mark, const Error& error);
 
   runtime::GroupManager& manager_;
@@ -207,6 +214,7 @@ class Site {
   Belonging belonging_{self_.member, setup_.service};
   bool has_found_other_cluster_ = false;
   bool is_marked_ = false;
+  bool has_run_before_ = false;
   HostList addresses_ = setup_.addresses;
   bool is_informed_ = false;
   std::optional<std::uint32_t> stored_level_ = setup_.held_level;

@@ -24,7 +24,7 @@ hub::StoredLog stored_in(SharedLog* log) {
 Engine::Engine(boost::asio::any_io_executor executor, EngineOptions options, EngineParts parts)
     : options_(std::move(options)),
       executor_(std::move(executor)),
-      loop_(executor_, parts.system),
+      loop_(executor_, system_of(executor_)),
       tracer_(parts.tracer),
       log_sink_(parts.log_sink ? std::move(parts.log_sink) : null_log_sink()),
       metrics_(guard_metrics(std::move(parts.metrics))),
@@ -34,10 +34,16 @@ Engine::Engine(boost::asio::any_io_executor executor, EngineOptions options, Eng
       request_transport_(dynamic_cast<RequestTransport*>(transport_.get())),
       group_transport_(is_hosted() ? dynamic_cast<GroupTransport*>(transport_.get()) : nullptr),
       hub_(options_.hub, stored_in(shared_log_), *this, *metrics_),
-      disk_(*log_, *metrics_, disk_reports(), {options_.worker_spin, shared_log_, parts.system}),
-      apply_pool_(options_.apply_threads, options_.worker_spin, parts.system),
-      background_("raftkit-fetch", parts.system),
-      query_threads_(parts.system, is_hosted()) {}
+      disk_(*log_,
+            *metrics_,
+            disk_reports(),
+            {options_.worker_spin, shared_log_, system_of(executor_)}),
+      apply_pool_(options_.apply_threads, options_.worker_spin, system_of(executor_)),
+      background_("raftkit-fetch", system_of(executor_)),
+      query_threads_(system_of(executor_), is_hosted()) {
+  if (auto* comparing = dynamic_cast<base::HeritageTransport*>(transport_.get()))
+    comparing->set_standing(*this);
+}
 
 // --- life
 

@@ -19,6 +19,7 @@
 #include "raftkit/request_transport.hpp"
 
 #include "base/full_disk.hpp"
+#include "base/heritage.hpp"
 #include "base/unique_function.hpp"
 #include "base/worker.hpp"
 #include "hub/hub.hpp"
@@ -53,9 +54,7 @@ struct EngineParts {
   TransportFactory transport;
   std::shared_ptr<LogSink> log_sink;     ///< may be null
   std::shared_ptr<MetricsSink> metrics;  ///< may be null
-  // Both are set only in a simulation.
-  SimulatedSystem* system = nullptr;
-  EngineTracer* tracer = nullptr;
+  EngineTracer* tracer = nullptr;        ///< set only in a simulation
 };
 
 /// What a Host learns from its engine, on the strand.
@@ -78,6 +77,7 @@ class Engine final : private hub::HostPorts,
                      private TransportHandler,
                      private GroupHandler,
                      private RequestHandler,
+                     private base::StandingPort,
                      public std::enable_shared_from_this<Engine> {
  public:
   using Work = base::UniqueFunction<void()>;
@@ -97,6 +97,8 @@ class Engine final : private hub::HostPorts,
   /// `parts` names the caller's struct in errors. Errors: invalid_argument · overloaded.
   [[nodiscard]] Result<void> check(const std::string& parts) const;
   void set_listener(EngineListener& listener) { listener_ = &listener; }
+  /// Lets the placement answer for a host's history. On the strand.
+  void set_standing(base::StandingPort& host) { host_standing_ = &host; }
   /// Starts the transport. Then it runs `first` on the strand, and starts the clock.
   [[nodiscard]] Result<void> listen(Job first);
   /// Stops the clock and the transport. `done` is called on the strand.
@@ -217,7 +219,7 @@ class Engine final : private hub::HostPorts,
   template <class Report>
   void tell_hub(Report report);
 
-  // engine_peers.cpp: TransportHandler, GroupHandler and RequestHandler
+  // engine_peers.cpp: TransportHandler, GroupHandler, RequestHandler and StandingPort
   void on_message(Envelope envelope, StoreId store) override;
   void on_peer(PeerReport report) override;
   Result<void> admit(const Introduction& peer) override;
@@ -236,6 +238,11 @@ class Engine final : private hub::HostPorts,
   }
   void on_lost(NodeId peer) override { fail_requests({peer, PeerState::disconnected}); }
   void fail_requests(const PeerReport& report);
+  [[nodiscard]] base::Standing standing() const override;
+  [[nodiscard]] bool is_former_founder(NodeId peer) const override {
+    return host_standing_ != nullptr && host_standing_->is_former_founder(peer);
+  }
+  void contest(NodeId peer, const Error& why) override;
 
   // engine_log.cpp
   void observe(const hub::HostEvent& event) override;
@@ -267,6 +274,7 @@ class Engine final : private hub::HostPorts,
   GroupTransport* group_transport_;      // null for a single Node
   hub::Hub hub_;
   EngineListener* listener_ = nullptr;
+  base::StandingPort* host_standing_ = nullptr;
   HostRequests host_requests_{*this};
   Scrubber scrubber_{*this, options_.health, options_.heartbeat_interval};
 

@@ -1,4 +1,5 @@
 // What the transport reports to an engine.
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <variant>
@@ -54,6 +55,30 @@ Result<void> Engine::admit(const Introduction& peer) {
 MembershipPtr Engine::membership() const {
   const auto group = find(GroupId{0});
   return group == nullptr ? nullptr : group->status().copy().membership;
+}
+
+// --- histories
+
+base::Standing Engine::standing() const {
+  using Stage = base::Standing::Stage;
+  if (is_hosted()) return host_standing_ == nullptr ? base::Standing() : host_standing_->standing();
+  const auto group = find(GroupId{0});
+  if (group == nullptr) return {};
+  const NodeStatus status = group->status().copy();
+  if (status.has_verdict || status.failure) return {Stage::barred};
+  const auto has_run = [](const Member& each) { return each.store != StoreId{0}; };
+  if (status.membership == nullptr || std::ranges::none_of(status.membership->members, has_run))
+    return {};
+  return {status.leader ? Stage::serving : Stage::begun};
+}
+
+void Engine::contest(NodeId peer, const Error& why) {
+  in_strand({nullptr, [this, peer, why] {
+               if (phase_ != Phase::running) return;
+               if (host_standing_ != nullptr) return host_standing_->contest(peer, why);
+               if (const auto group = find(GroupId{0}))
+                 group->replica().input().contest(peer, why.message());
+             }});
 }
 
 // --- snapshots

@@ -28,6 +28,37 @@ class SimulatedSystem : public base::Scheduler {
   [[nodiscard]] virtual std::uint64_t draw_number() = 0;
 };
 
+/// Runs handlers in the event loop of a simulated system, and must not be used after that.
+struct SimulatedExecutor {
+  using Never = boost::asio::execution::blocking_t::never_t;
+
+  SimulatedSystem* system;
+
+  friend bool operator==(const SimulatedExecutor&, const SimulatedExecutor&) = default;
+
+  [[nodiscard]] static boost::asio::execution_context& query(
+      boost::asio::execution::context_t /*property*/) {
+    static boost::asio::execution_context context;  // Asio keeps its service for strands here.
+    return context;
+  }
+  [[nodiscard]] static constexpr Never query(
+      boost::asio::execution::blocking_t /*property*/) noexcept {
+    return {};
+  }
+
+  template <class Handler>
+  void execute(Handler handler) const {
+    system->post(std::move(handler));
+  }
+};
+
+/// Returns null outside a simulation.
+[[nodiscard]] inline SimulatedSystem* system_of(const boost::asio::any_io_executor& executor) {
+  return executor.target_type() == typeid(SimulatedExecutor)
+             ? executor.target<SimulatedExecutor>()->system
+             : nullptr;
+}
+
 /// Whatever the runtime decides must depend on the system only through this class and through
 /// base::Worker. Otherwise a seed would not repeat its simulation. Thread-safe.
 class EventLoop {

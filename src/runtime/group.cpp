@@ -92,6 +92,7 @@ Result<std::shared_ptr<Group>> Group::create(const std::shared_ptr<Engine>& engi
                                              const driver::Recovered& recovered) {
   fit_to_transport(options, *engine, id);
   options.self.settings.has_sessions = parts.has_sessions;
+  if (!options.seed) options.seed = engine->draw_number();
   auto given = driver_options(options, parts.kind, engine->draw_number());
   given.newest_version = parts.versions.newest;
   given.digest_version = parts.digest_version;

@@ -107,6 +107,8 @@ class GroupManager final : private EngineListener,
   void set_layer(std::shared_ptr<HostLayer> layer) {
     in_strand([this, layer = std::move(layer)] { layer_ = layer; });
   }
+  /// It may be null. On the strand.
+  [[nodiscard]] HostLayer* layer() const { return layer_.get(); }
 
  private:
   friend class ReplicaOwner;

@@ -42,8 +42,10 @@ Result<std::unique_ptr<Host>> Host::create(boost::asio::any_io_executor executor
   if (parts.log == nullptr || parts.stores == nullptr || !parts.transport)
     return Error(Errc::invalid_argument, "HostParts: log, stores and transport are required");
   return base::no_throw(Errc::io_error, [&]() -> Result<std::unique_ptr<Host>> {
+    runtime::EngineOptions own = runtime::engine_options(options);
+    if (auto* system = runtime::system_of(executor)) own.hub.epoch = system->draw_number();
     auto engine = std::make_shared<runtime::Engine>(std::move(executor),
-                                                    runtime::engine_options(options),
+                                                    std::move(own),
                                                     runtime::EngineParts{std::move(parts.log),
                                                                          std::move(parts.transport),
                                                                          std::move(parts.log_sink),

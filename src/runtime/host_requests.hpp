@@ -28,6 +28,7 @@ enum class Topic : std::uint8_t {
   watch = 9,
   founding = 10,
   cut = 11,
+  verdict = 12,
 };
 
 /// They travel as requests of kHostListGroup. A single Node carries only group 0, whose requests

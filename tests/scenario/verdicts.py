@@ -322,15 +322,14 @@ def both_sides_have_changed_their_members(cluster: Cluster) -> None:
     added = add_machine(cluster)
     grow(cluster, added)
     launch(cluster, 1, 2)
-    put(cluster, b"both")
-    for side in (0,), (1, 2):
-        wait_for_difference(cluster, *side)
-        wait_until(f"/readyz fails among {side}", lambda: any(Member(cluster, member).page("/readyz")[0] == 503 for member in side))
-    cluster.kill(0)
-    cluster.kill(added)
+    for member in cluster.running():
+        await_verdict(cluster, member, 0, "history", "--withdraw-verdict")
+        Member(cluster, member).wait_for_page("/readyz", 503)
+    cluster.kill_all()
+    launch(cluster, 1, 2, withdraw_verdict="true")
     Member(cluster, 1).soon("cluster/member/remove", ID=restored_id)
     grow(cluster, 0)
-    expect_service(cluster, b"early", b"kept", b"both")
+    expect_service(cluster, b"early", b"kept")
 
 
 # --- clones and new addresses

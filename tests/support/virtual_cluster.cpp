@@ -224,10 +224,10 @@ VirtualHost& VirtualHost::start() {
     return made;
   };
   const std::shared_ptr<LogStorage> borrowed(std::shared_ptr<void>(), &files_->log());
-  auto engine = std::make_shared<runtime::Engine>(
-      testing::executor_of(run_->shared),
-      std::move(engine_options),
-      runtime::EngineParts{borrowed, transport, log, nullptr, &run_->shared});
+  auto engine =
+      std::make_shared<runtime::Engine>(testing::executor_of(run_->shared),
+                                        std::move(engine_options),
+                                        runtime::EngineParts{borrowed, transport, log, nullptr});
   run_->manager = std::make_shared<runtime::GroupManager>(
       std::move(engine), options, must(files_->open_group_stores()));
   run_->manager->own_replicas(parts);

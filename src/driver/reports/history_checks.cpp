@@ -7,6 +7,7 @@
 #include "base/founders.hpp"
 #include "base/random.hpp"
 #include "driver/driver_calls.hpp"
+#include "driver/peers/era.hpp"
 #include "driver/repair/repairs.hpp"
 
 namespace raftkit::driver {
@@ -115,6 +116,22 @@ bool HistoryChecks::is_rival(NodeId peer, const MemberReport& report) const {
          !is_outdated(peer, report.members, members(), report);
 }
 
+/// A follower may not have applied a change that its side has made too.
+bool HistoryChecks::is_current() const {
+  return state_.leads() && state_.has_dispatched_this_term() &&
+         state_.dispatched().last.index >= node_.status().commit;
+}
+
+/// A group with other founders is no fork, but a mistaken `bootstrap`, and a later era is a
+/// recovery with a rule of its own. A follower's report may be too old to show that a sole member
+/// is outdated.
+bool HistoryChecks::proves_fork(const MemberReport& report) const {
+  const Membership& own = *state_.membership();
+  return is_current() && report.history && core::has_settled_mark(*report.history, report.term) &&
+         report.founding_digest == own.founding_digest &&
+         era_of(report.term) == era_of(state_.term()) && (report.leads || own.members.size() > 1);
+}
+
 std::optional<std::string> HistoryChecks::judge(NodeId peer, const MemberReport& report) {
   if (report.leads && report.founding_digest != 0 && has_joined_with_other_founders(report) &&
       !std::exchange(has_other_founders_, true) && needs_snapshot())
@@ -124,10 +141,7 @@ std::optional<std::string> HistoryChecks::judge(NodeId peer, const MemberReport&
   auto difference = in_history ? in_history : compare_members(report);
   if (!difference) return difference;
   const Membership& own = *state_.membership();
-  // A follower may not have applied a change that its side has made too.
-  const bool is_current = state_.leads() && state_.has_dispatched_this_term() &&
-                          state_.dispatched().last.index >= node_.status().commit;
-  if (is_current && is_outdated(state_.options().self.id, members(), report.members, report)) {
+  if (is_current() && is_outdated(state_.options().self.id, members(), report.members, report)) {
     failures_.stop_with_verdict(
         {Errc::corrupt_data,
          "member " + to_string(peer) +

@@ -15,7 +15,7 @@ namespace raftkit::driver {
 class FailurePort;
 class Repairs;
 
-/// Carries out the rules H1, H3, S5 and S6 of docs/protocol.md. Owner: driver.
+/// Carries out the rules H1, H3, H6, S5 and S6 of docs/protocol.md. Owner: driver.
 class HistoryChecks {
  public:
   struct Needs {
@@ -47,6 +47,9 @@ class HistoryChecks {
   /// Returns whether the differing sender of `report` serves too, and nothing shows it to be wrong.
   [[nodiscard]] bool is_rival(NodeId peer, const MemberReport& report) const;
 
+  /// Returns whether a rival's `report` shows this leader that both sides must stop. (H6)
+  [[nodiscard]] bool proves_fork(const MemberReport& report) const;
+
   [[nodiscard]] core::History history() const;
   [[nodiscard]] MembersDigest members() const;
   /// Returns whether this member's log begins with other founders than the leader's.
@@ -63,6 +66,8 @@ class HistoryChecks {
                                  const MembersDigest& stale,
                                  const MembersDigest& moved,
                                  const MemberReport& report) const;
+  /// Returns whether this member leads, and has applied every committed change of the members.
+  [[nodiscard]] bool is_current() const;
   [[nodiscard]] bool has_joined_with_other_founders(const MemberReport& report) const;
 
   const DriverState& state_;

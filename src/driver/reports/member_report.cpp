@@ -47,6 +47,7 @@ void for_each_number(Report& report, const Visit& visit) {
   visit(32, report.clock.last.term.value);
   visit(33, report.clock.last.index.value);
   visit(34, report.clock.time);
+  visit(35, report.contests);
 }
 
 }  // namespace

@@ -85,6 +85,7 @@ struct MemberReport {
   MemberHealth health;
   std::string failure;  ///< the message of the error, in a last report
   bool has_verdict = false;
+  bool contests = false;  ///< The sender has just met another history, so the receiver stops too.
   /// For a receiver with a verdict: the most that any process of it has reported as applied.
   Index receiver_applied;
   EntryId last;  ///< likewise: the end of the log, if the sender is a data voter without a leader

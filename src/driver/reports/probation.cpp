@@ -46,6 +46,9 @@ void Probation::on_accepted(NodeId peer, const MemberReport& report, EntryId com
 
 bool Probation::may_vouch(NodeId peer, const MemberReport& report, EntryId committed) const {
   using Reason = base::Verdict::Reason;
+  // That side serves again, so the operator has chosen it, or most of it has never heard the
+  // verdict.
+  if (verdict_->reason == Reason::other_history) return report.has_leader && !report.has_verdict;
   // A leader knows best what this member has acknowledged, and holds all that is committed.
   if (concerns_acknowledgements(*verdict_) && report.has_leader)
     return report.leads && committed.term == report.term;

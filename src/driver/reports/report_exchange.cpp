@@ -257,6 +257,16 @@ void ReportExchange::send_last_report(const Error& failure) {
   report.health.condition = Condition::failed;
   report.health.error = code_of(failure);
   report.failure = failure.message();
+  send_to_all(report);
+}
+
+void ReportExchange::send_contest() {
+  MemberReport report = describe_self();
+  report.contests = true;
+  send_to_all(report);
+}
+
+void ReportExchange::send_to_all(const MemberReport& report) {
   std::vector<Envelope> envelopes;
   for (const Peer& peer : peers_) {
     if (!peer.known) continue;
@@ -279,6 +289,12 @@ bool ReportExchange::judge(const Envelope& envelope) {
   }
   const auto report = decode_report(envelope.report);
   if (!report) return false;
+  if (report->contests) {
+    if (!probation_.verdict())
+      listener_.contest(
+          peer.id, "member " + to_string(peer.id) + " has met another history of this cluster");
+    return false;
+  }
   // The difference wraps for a newer report. The stamps of another process are far away.
   if (peer.newest_stamp - report->stamp < longest_overtaking) return !peer.is_ignored;
   peer.newest_stamp = report->stamp;
@@ -304,6 +320,13 @@ void ReportExchange::on_difference(Peer& peer,
                                    const std::string& difference) {
   ignore(peer.id, difference);
   peer.is_rival = checks_.is_rival(peer.id, report);
+  if (peer.is_rival && checks_.proves_fork(report)) {
+    return listener_.contest(peer.id,
+                             "this member and member " + to_string(peer.id) +
+                                 " serve two histories of one cluster, so both sides have a "
+                                 "verdict: " +
+                                 difference);
+  }
   // The two leaders may not be members of each other's groups, and then never meet.
   if (std::holds_alternative<HeartbeatRequest>(envelope.message)) send(peer.id, bare_report());
 }

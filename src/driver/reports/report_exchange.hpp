@@ -53,6 +53,8 @@ class ReportExchange {
     /// The peer has a verdict, and takes no part until somebody vouches for it.
     virtual void on_peer_waits(NodeId peer) = 0;
     virtual void on_older_copy(NodeId accuser) = 0;
+    /// Gives this member and its peers a verdict, because two histories have met. (H6)
+    virtual void contest(NodeId accuser, const std::string& why) = 0;
   };
 
   struct Needs {
@@ -89,6 +91,8 @@ class ReportExchange {
   /// The host of `id` says that it has failed.
   void on_failed(NodeId id, const Error& error);
   void send_last_report(const Error& failure);
+  /// Asks all peers to take the verdict that this member is about to store.
+  void send_contest();
   void tick();
 
   /// Returns null if `peer` has not reported, as an older release never does.
@@ -162,6 +166,7 @@ class ReportExchange {
   [[nodiscard]] std::uint64_t clock_microseconds() const;
   [[nodiscard]] MemberReport describe_self();
   [[nodiscard]] Bytes compose(Peer& peer, MessageClass carrier);
+  void send_to_all(const MemberReport& report);
   [[nodiscard]] bool judge(const Envelope& envelope);
   void on_difference(Peer& peer,
                      const Envelope& envelope,

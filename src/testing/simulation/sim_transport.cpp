@@ -42,7 +42,9 @@ SimTransport::SimTransport(const Surroundings& around, SimProcess& process, SimT
       calls_back_(around.calls_back),
       window_bytes_(around.window_bytes),
       max_message_bytes_(around.max_message_bytes),
-      decoder_(kMaxMessageBytes) {}
+      decoder_(kMaxMessageBytes),
+      encounters_(around.heritage),
+      on_call_(around.on_call) {}
 
 Result<void> SimTransport::start(TransportHandler& handler, LocalIdentity identity) {
   handler_.pass_on_to(handler);
@@ -144,15 +146,37 @@ void SimTransport::drive(NodeId to) {
   });
 }
 
+transport::Hello SimTransport::hello_to(NodeId to, std::uint64_t nonce) const {
+  transport::Hello hello = transport::make_hello(
+      identity_, to, transport::StreamKind::messages, handler_.knows_up_to(), nonce);
+  hello.versions = versions();
+  hello.process = process_number_;
+  const MembershipPtr members = handler_.membership();
+  hello.founding_digest = base::founding_digest_for(members, to);
+  encounters_.introduce(hello, members);
+  return hello;
+}
+
+void SimTransport::call_founders() {
+  for (const PeerAddress& founder :
+       encounters_.absent_founders(identity_.node, handler_.membership())) {
+    transport::Hello hello = hello_to(founder.node, 0);
+    hello.seeks_founder = true;
+    if (on_call_) on_call_(founder.peer_urls.front(), hello);
+    for (const auto& [id, other] : directory_) {
+      if (network_.is_at(id, founder.peer_urls.front()) && !network_.is_cut(identity_.node, id))
+        static_cast<void>(
+            other->encounters_.admit(hello, other->identity_, other->handler_.membership()));
+    }
+  }
+}
+
 void SimTransport::call(NodeId to, const std::string& url) {
   Peer& peer = *peers_.at(to);
   const std::uint64_t attempt = peer.attempt = ++attempts_;
   peer.nonce = random_.next();
-  transport::Hello hello = transport::make_hello(
-      identity_, to, transport::StreamKind::messages, handler_.knows_up_to(), peer.nonce);
-  hello.versions = versions();
-  hello.process = process_number_;
-  hello.founding_digest = base::founding_digest_for(handler_.membership(), to);
+  transport::Hello hello = hello_to(to, peer.nonce);
+  if (on_call_) on_call_(url, hello);
   const auto owner = std::ranges::find_if(
       directory_, [&](const auto& each) { return network_.is_at(each.first, url); });
   if (owner == directory_.end() && !network_.is_at(to, url)) return;  // No machine answers there.
@@ -366,6 +390,8 @@ void SimTransport::hang_up(Peer& peer) {
 // --- being called
 
 Result<SimTransport::Welcomed> SimTransport::welcome(const transport::Hello& hello) {
+  if (auto met = encounters_.admit(hello, identity_, handler_.membership()); !met)
+    return std::move(met).error();
   const auto version = transport::check(hello, identity_, versions());
   if (!version) return version.error();
   if (auto admitted = handler_.admit(hello.introduction(*version)); !admitted)
@@ -560,6 +586,7 @@ void SimTransport::tick() {
     fail(id,
          PeerState::disconnected,
          Error(Errc::timed_out, "write timeout: the peer has stopped reading data"));
+  if (!encounters_.heritage().lone_founders.empty()) call_founders();
   next_tick_ = process_.now() + kIdleTimeout / 4;
   process_.post(kIdleTimeout / 4, [this] { tick(); });
 }

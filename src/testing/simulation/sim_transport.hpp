@@ -2,6 +2,7 @@
 // streams.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -15,6 +16,7 @@
 #include "testing/simulation/hosts/sim_tap.hpp"
 #include "testing/simulation/sim_marks.hpp"
 #include "testing/simulation/sim_network.hpp"
+#include "transport/http/encounters.hpp"
 #include "transport/http/handshake.hpp"
 #include "transport/peer/message_source.hpp"
 #include "transport/peer/peer_link.hpp"
@@ -29,7 +31,7 @@ class SimTransport;
 using SimDirectory = std::map<NodeId, SimTransport*>;
 
 /// What the TCP transport does, on one process of the simulation. Owner: that process.
-class SimTransport final : public Transport, public GroupTransport {
+class SimTransport final : public Transport, public GroupTransport, public base::HeritageTransport {
  public:
   struct Surroundings {
     SimNetwork& network;
@@ -41,6 +43,9 @@ class SimTransport final : public Transport, public GroupTransport {
     std::size_t window_bytes = std::size_t{1} << 20;  ///< as a socket's buffers
     std::size_t max_message_bytes = 0;
     bool calls_back = false;  ///< at the URLs that a caller gives
+    base::Heritage heritage = {};
+    /// Sees each call of this transport, with its URL, and may change it.
+    std::function<void(const std::string&, transport::Hello&)> on_call = {};
   };
 
   SimTransport(const Surroundings& around, SimProcess& process, SimTap& traffic);
@@ -56,6 +61,10 @@ class SimTransport final : public Transport, public GroupTransport {
                      std::function<void(Result<void>)> done) override;
   void stop(std::function<void()> done) override;
   [[nodiscard]] std::size_t max_message_bytes() const override { return max_message_bytes_; }
+
+  void set_standing(base::StandingPort& port) override { encounters_.set_port(port); }
+  [[nodiscard]] const base::Heritage& heritage() const { return encounters_.heritage(); }
+  [[nodiscard]] const LocalIdentity& identity() const { return identity_; }
 
   /// Sends a frame, as valid as any, whose message is over the limit. False: not connected.
   bool announce_too_much(NodeId to, std::uint32_t choice);
@@ -146,7 +155,9 @@ class SimTransport final : public Transport, public GroupTransport {
   using TransferPtr = std::shared_ptr<Transfer>;
 
   // calling
+  [[nodiscard]] transport::Hello hello_to(NodeId to, std::uint64_t nonce) const;
   void call(NodeId to, const std::string& url);
+  void call_founders();
   void answered(NodeId to, std::uint64_t attempt, Result<Welcomed> answer);
   void drive(NodeId to);
   void send(Peer& peer, Envelope envelope);
@@ -209,6 +220,8 @@ class SimTransport final : public Transport, public GroupTransport {
   std::map<NodeId, Caller> callers_;
   std::map<NodeId, TransferPtr> transfers_;  // by receiver
   wire::Decoder decoder_;
+  transport::Encounters encounters_;
+  std::function<void(const std::string&, transport::Hello&)> on_call_;
   SimTime next_tick_{0};
   std::uint64_t process_number_ = random_.next() | 1U;
 };

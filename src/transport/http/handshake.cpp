@@ -22,6 +22,10 @@ constexpr const char* kFrom = "X-Server-From";
 constexpr const char* kTo = "X-Raft-To";
 constexpr const char* kStore = "X-Raftkit-Store";
 constexpr const char* kCalleeStore = "X-Raftkit-Callee-Store";
+constexpr const char* kOrigins = "X-Raftkit-Origins";
+constexpr const char* kReplaced = "X-Raftkit-Replaced";
+constexpr const char* kSide = "X-Raftkit-Side";
+constexpr const char* kSeeksFounder = "X-Raftkit-Seeks-Founder";
 constexpr const char* kVersion = "X-Raftkit-Version";
 constexpr const char* kNonce = "X-Raftkit-Nonce";
 constexpr const char* kProgram = "X-Raftkit-Program";
@@ -50,6 +54,14 @@ class HeaderReader {
   std::uint32_t optional_number(const char* name) {
     const std::string_view text = headers_.find(name);
     return text.empty() ? 0 : value(name, parse_number<std::uint32_t>(text));
+  }
+  std::vector<std::uint64_t> origins(const char* name) {
+    std::vector<std::uint64_t> all;
+    for (const std::string& each : split(headers_.find(name))) {
+      const auto origin = parse_number<std::uint64_t>(each, 16);
+      if (value(name, origin) != 0 && all.size() < kMostOrigins) all.push_back(origin.value_or(0));
+    }
+    return all;
   }
   /// "1" or "1-3".
   VersionRange versions(const char* name) {
@@ -82,6 +94,14 @@ class HeaderReader {
 
 std::string text_of(VersionRange versions) {
   return format_text("{}-{}", versions.min, versions.max);
+}
+
+std::string text_of(const std::vector<std::uint64_t>& origins) {
+  std::vector<std::string> texts;
+  texts.reserve(origins.size());
+  for (const std::uint64_t each : origins)
+    texts.push_back(to_hex(each));
+  return config::join(texts);
 }
 
 Result<std::vector<std::string>> read_urls(const HttpRequest& request, const char* header) {
@@ -157,7 +177,6 @@ HttpRequest to_request(const Hello& hello, const std::string& host) {
            {kFrom, to_string(hello.from)},
            {kTo, to_string(hello.to)},
            {kStore, to_hex(hello.store.value)},
-           {kCalleeStore, to_hex(hello.callee_store.value)},
            {kVersion, text_of(hello.versions)},
            {kNonce, to_hex(hello.nonce)},
            {kProgram, std::to_string(hello.program_version)},
@@ -166,7 +185,12 @@ HttpRequest to_request(const Hello& hello, const std::string& host) {
            {kKnowsUpTo, to_hex(hello.knows_up_to.value)},
            {kPeerUrls, config::join(hello.peer_urls)},
            {kRecorded, hello.are_urls_recorded ? "1" : "0"},
-           {kFallback, config::join(hello.fallback_urls)}}};
+           {kFallback, config::join(hello.fallback_urls)},
+           {kCalleeStore, to_hex(hello.callee_store.value)},
+           {kOrigins, text_of(hello.origins)},
+           {kReplaced, text_of(hello.replaced)},
+           {kSide, to_hex(hello.side)},
+           {kSeeksFounder, hello.seeks_founder ? "1" : "0"}}};
 }
 
 Result<Hello> read_hello(const HttpRequest& request) {
@@ -186,6 +210,10 @@ Result<Hello> read_hello(const HttpRequest& request) {
   hello.to = NodeId{reader.id(kTo)};
   hello.store = StoreId{reader.id(kStore)};
   hello.callee_store = StoreId{reader.optional_id(kCalleeStore)};
+  hello.origins = reader.origins(kOrigins);
+  hello.replaced = reader.origins(kReplaced);
+  hello.side = reader.optional_id(kSide);
+  hello.seeks_founder = request.headers.find(kSeeksFounder) == "1";
   hello.versions = reader.versions(kVersion);
   hello.nonce = reader.id(kNonce);
   hello.program_version = reader.optional_number(kProgram);

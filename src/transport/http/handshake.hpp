@@ -7,7 +7,6 @@
 //   X-Server-From: 8e9e05c52164694d         who calls
 //   X-Raft-To: 91bc3c398fb3c146             who is meant
 //   X-Raftkit-Store: 1f2e                   the caller's data directory
-//   X-Raftkit-Callee-Store: 3d4c            the one that it expects here; only sent by a caller
 //   X-Raftkit-Version: 2-2                  the protocol versions of the caller; a host offers 2-3
 //   X-Raftkit-Nonce: 5eed                   drawn for this connection
 //   X-Raftkit-Program: 4                    the embedder's version, in decimal; may be missing
@@ -16,8 +15,14 @@
 //   X-PeerURLs: http://10.0.0.1:2380        where the caller is reached, separated by commas
 //   X-Raftkit-Recorded: 1                   X-PeerURLs come from the membership; may be missing
 //   X-Raftkit-Fallback: http://a:2380       if so, the URLs that the caller was started with
+//   X-Raftkit-Callee-Store: 3d4c            the data directory that the caller expects here
+//   X-Raftkit-Origins: 1f2e,5a6b            further names of the caller's history
+//   X-Raftkit-Replaced: 7c8d                names of the histories that it has replaced
+//   X-Raftkit-Side: 9eaf                    0 unless the caller serves
+//   X-Raftkit-Seeks-Founder: 1              the callee is no member, but a former lone founder
 //
-// The answer is 101 with the same headers of the other side (but for the last four, and
+// Releases before 0.9.0 neither send nor read the last five.
+// The answer is 101 with the same headers of the other side (but for the last nine, and
 // X-Raftkit-Version: the one chosen), and X-Raftkit-Idle-Timeout in milliseconds, after which the
 // caller sends frames; or a 4xx with X-Raftkit-Error, the name of an error code, and a sentence
 // that names both values.
@@ -37,6 +42,9 @@ namespace raftkit::transport {
 
 /// What the connection is for.
 enum class StreamKind : std::uint8_t { messages, snapshot };
+
+/// The limit of each list of origins in a Hello.
+inline constexpr std::size_t kMostOrigins = 16;
 
 /// What the caller says.
 struct Hello {
@@ -58,6 +66,11 @@ struct Hello {
   std::uint64_t founding_digest = 0;  ///< as in Introduction
   std::uint64_t process = 1;          ///< tells two processes of one member apart; 0: not said
   StoreId callee_store = {};          ///< as the caller's membership records it; 0: not known
+  std::vector<std::uint64_t> origins = {};
+  std::vector<std::uint64_t> replaced = {};
+  /// While the caller serves, the origin of its placed cluster or a digest of its voters; else 0.
+  std::uint64_t side = 0;
+  bool seeks_founder = false;
 
   /// `version`: the one that check() has chosen.
   [[nodiscard]] Introduction introduction(std::uint32_t version = kSupportedVersions.max) const {
@@ -116,7 +129,7 @@ struct Welcome {
 /// member_mismatch · protocol_mismatch, also if this is not raftkit at all.
 [[nodiscard]] Result<Welcome> read_welcome(const HttpResponse& response, const Hello& hello);
 /// Who refuses, when a handshake came to nothing after this answer: the peer only if it says so
-/// itself, and not whoever else answers at its address, unless that is the caller's successor.
+/// itself, and not whoever else answers at its address, unless that gives the caller a verdict.
 [[nodiscard]] PeerReport::By refused_by(const HttpResponse& response, const Hello& hello);
 
 [[nodiscard]] inline wire::ConnectionSeed seed_of(const Hello& hello, const Welcome& welcome) {

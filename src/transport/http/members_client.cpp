@@ -13,13 +13,14 @@ namespace {
 
 using transport::HttpCall;
 using transport::HttpExchange;
+using transport::PeerAnswer;
 
-Result<RemoteCluster> fetch_from(const std::string& text, const transport::MembersRequest& how) {
+Result<PeerAnswer> fetch_from(const std::string& text, const transport::MembersRequest& how) {
   auto url = transport::parse_url(text);
   if (!url) return std::move(url).error();
   boost::asio::io_context context;
   transport::Resolver resolver(context.get_executor(), how.look_up);
-  Result<RemoteCluster> result = Errc::peer_unreachable;
+  Result<PeerAnswer> result = Errc::peer_unreachable;
   const auto request = transport::members_request(transport::host_and_port(*url));
   const auto call = std::make_shared<HttpCall>(
       context.get_executor(), *std::move(url), how.timeout, how.tls, how.tunnel);
@@ -37,7 +38,7 @@ Result<RemoteCluster> fetch_from(const std::string& text, const transport::Membe
 
 }  // namespace
 
-Result<RemoteCluster> transport::ask_members(const std::string& url, const MembersRequest& how) {
+Result<PeerAnswer> transport::ask_members(const std::string& url, const MembersRequest& how) {
   return base::no_throw(Errc::io_error, [&] { return fetch_from(url, how); });
 }
 
@@ -53,7 +54,7 @@ Result<RemoteCluster> fetch_members(std::span<const std::string> peer_urls,
   for (const auto& url : peer_urls) {
     auto remote =
         transport::ask_members(url, {timeout, client_urls_attribute, look_up, *tls, tunnel});
-    if (remote) return remote;
+    if (remote) return static_cast<RemoteCluster&&>(*remote);
     failures += (failures.empty() ? "" : "; ") + remote.error().message();
   }
   return Error(Errc::peer_unreachable,

@@ -9,6 +9,8 @@
 #include "raftkit/stream.hpp"
 #include "raftkit/tcp_transport.hpp"
 
+#include "transport/http/peer_pages.hpp"
+
 namespace raftkit::transport {
 
 /// The arguments of fetch_members() that hold for each URL.
@@ -22,6 +24,6 @@ struct MembersRequest {
 
 /// Errors: malformed or protocol_mismatch, if a process has answered with something else · any
 /// other, if none has answered.
-[[nodiscard]] Result<RemoteCluster> ask_members(const std::string& url, const MembersRequest& how);
+[[nodiscard]] Result<PeerAnswer> ask_members(const std::string& url, const MembersRequest& how);
 
 }  // namespace raftkit::transport

@@ -18,6 +18,7 @@ constexpr const char* kCluster = "X-Etcd-Cluster-ID";
 constexpr const char* kAnsweringHost = "X-Raftkit-Host-ID";
 constexpr const char* kAnsweringUrls = "X-Raftkit-Host-URLs";
 constexpr const char* kGreeting = "X-Raftkit-Greeting";
+constexpr const char* kHeritage = "X-Raftkit-Heritage";
 
 HttpResponse plain(unsigned status, const std::string& sentence) {
   return {status, {{"Content-Type", "text/plain; charset=utf-8"}}, sentence + "\n"};
@@ -57,6 +58,7 @@ HttpResponse members_page(const PageContent& content) {
   HttpResponse page{200,
                     {{"Content-Type", "application/json"}, {kCluster, to_string(content.cluster)}},
                     json_text(members) + "\n"};
+  if (content.heritage != base::Heritage()) page.headers.add(kHeritage, content.heritage.text());
   if (content.host == NodeId{0}) return page;
   page.headers.add(kAnsweringHost, to_string(content.host));
   if (!content.own_urls.empty()) page.headers.add(kAnsweringUrls, config::join(content.own_urls));
@@ -98,10 +100,10 @@ HttpRequest members_request(const std::string& host) {
   return {"GET", "/members", {{"Host", host}, {"Accept", "application/json"}}};
 }
 
-Result<RemoteCluster> read_members(const HttpResponse& response,
-                                   std::string_view client_urls_attribute) {
+Result<PeerAnswer> read_members(const HttpResponse& response,
+                                std::string_view client_urls_attribute) {
   if (response.status != 200) {
-    // So answers a node that does not run yet, or a proxy with nobody behind it.
+    // A node that does not run yet answers so, and so does a proxy whose node is down.
     const bool is_absent = response.status >= 502 && response.status <= 504;
     return Error(is_absent ? Errc::peer_unreachable : Errc::protocol_mismatch,
                  "GET /members returned HTTP status " + std::to_string(response.status) + ": " +
@@ -115,7 +117,8 @@ Result<RemoteCluster> read_members(const HttpResponse& response,
   if (!json->is_array())
     return Error(Errc::malformed, "the response to GET /members is not a JSON array");
 
-  RemoteCluster remote;
+  PeerAnswer remote;
+  remote.heritage = base::Heritage::parse(response.headers.find(kHeritage));
   remote.cluster = ClusterId{*cluster};
   remote.host =
       NodeId{parse_number<std::uint64_t>(response.headers.find(kAnsweringHost), 16).value_or(0)};

@@ -6,6 +6,7 @@
 #include "raftkit/membership.hpp"
 #include "raftkit/tcp_transport.hpp"
 
+#include "base/heritage.hpp"
 #include "transport/http/http.hpp"
 
 namespace raftkit::transport {
@@ -18,6 +19,12 @@ struct PageContent {
   NodeId host = {};                   ///< 0 unless a host answers
   std::vector<std::string> own_urls = {};
   std::string greeting = {};
+  base::Heritage heritage = {};
+};
+
+/// All that GET /members says.
+struct PeerAnswer : RemoteCluster {
+  base::Heritage heritage = {};
 };
 
 /// The page, or the error page, for a request that is no upgrade.
@@ -27,7 +34,7 @@ struct PageContent {
 
 /// The inverse of GET /members. Errors: malformed · peer_unreachable: 502 to 504 ·
 /// protocol_mismatch: any other answer but 200.
-[[nodiscard]] Result<RemoteCluster> read_members(const HttpResponse& response,
-                                                 std::string_view client_urls_attribute);
+[[nodiscard]] Result<PeerAnswer> read_members(const HttpResponse& response,
+                                              std::string_view client_urls_attribute);
 
 }  // namespace raftkit::transport

@@ -9,7 +9,7 @@
 
 namespace raftkit::transport {
 
-Result<std::optional<Hello>> await_first_caller(TcpTransportOptions options) {
+Result<std::vector<Hello>> await_callers(TcpTransportOptions options) {
   asio::io_context io;
   const auto context =
       std::make_shared<TcpContext>(io.get_executor(), std::move(options), null_log_sink(), 0);
@@ -17,11 +17,13 @@ Result<std::optional<Hello>> await_first_caller(TcpTransportOptions options) {
   if (!tls) return std::move(tls).error();
   context->tls = *std::move(tls);
 
-  std::optional<Hello> caller;
+  std::vector<Hello> callers;
   const auto decide = [&](const HttpRequest& request, const Stream&) -> InboundRequest::Reply {
     if (auto hello = is_upgrade(request) ? read_hello(request) : Errc::not_found) {
-      caller = *std::move(hello);
-      io.stop();
+      // The cluster of a former founder with another token must not hide a later caller.
+      if (!hello->seeks_founder) io.stop();
+      std::erase_if(callers, [&](const Hello& each) { return each.cluster == hello->cluster; });
+      callers.push_back(*std::move(hello));
     }
     return {refusal(Errc::stopped, context->identity), {}};
   };
@@ -35,7 +37,7 @@ Result<std::optional<Hello>> await_first_caller(TcpTransportOptions options) {
   listener->close();
   for (const auto& request : requests)
     request->close();
-  return caller;
+  return callers;
 }
 
 }  // namespace raftkit::transport

@@ -1,7 +1,7 @@
 // Listens on the peer port of a member that has no identity yet.
 #pragma once
 
-#include <optional>
+#include <vector>
 
 #include "raftkit/tcp_transport.hpp"
 
@@ -9,8 +9,8 @@
 
 namespace raftkit::transport {
 
-/// Blocks for twice the longest pause between a peer's calls, or until a member of any cluster has
-/// called, and returns its handshake. Errors: those of Transport::start().
-[[nodiscard]] Result<std::optional<Hello>> await_first_caller(TcpTransportOptions options);
+/// Blocks for twice the longest pause between a peer's calls, or until a cluster has called a
+/// member of its own. Returns one handshake of each cluster. Errors: those of Transport::start().
+[[nodiscard]] Result<std::vector<Hello>> await_callers(TcpTransportOptions options);
 
 }  // namespace raftkit::transport

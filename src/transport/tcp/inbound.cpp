@@ -116,7 +116,8 @@ InboundRequest::Reply Inbound::decide(const HttpRequest& request, const Stream& 
                   context_->options.client_urls_attribute,
                   context_->group_handler == nullptr ? NodeId() : context_->identity.node,
                   context_->identity.peer_urls,
-                  context_->options.greet ? context_->options.greet() : ""}),
+                  context_->options.greet ? context_->options.greet() : "",
+                  context_->encounters.heritage()}),
           {}};
 }
 
@@ -192,27 +193,18 @@ Result<void> Inbound::check_certificate(const Stream& stream, NodeId from) const
 }
 
 Result<Welcome> Inbound::admit(const Hello& hello, const Stream& stream) {
-  const auto is_caller = [&hello](const Predecessor& each) {
-    return (each.cluster == ClusterId{0} || each.cluster == hello.cluster) &&
-           (each.store == hello.store || each.store == hello.callee_store);
-  };
-  if (hello.cluster != context_->identity.cluster &&
-      std::ranges::any_of(context_->predecessors, is_caller)) {
-    return Error(Errc::history_mismatch,
-                 "a recovery or a restore has replaced the cluster " + to_string(hello.cluster) +
-                     " of member " + to_string(hello.from) + " with the cluster " +
-                     to_string(context_->identity.cluster));
-  }
+  if (context_->handler == nullptr) return Errc::stopped;
+  const auto membership = context_->handler->membership();
+  if (auto met = context_->encounters.admit(hello, context_->identity, membership); !met)
+    return std::move(met).error();
   const auto version = check(hello, context_->identity, context_->versions());
   if (!version) return version.error();
-  if (context_->handler == nullptr) return Errc::stopped;
   if (auto admitted = context_->admit_program(program_of(hello)); !admitted)
     return std::move(admitted).error();
   Introduction caller = hello.introduction(*version);
   // The node takes the URLs of a caller that knows more for newer records. Those of a member that
   // only announces a move must pass the checks of its PeerLink instead. A host needs the URLs
   // of every host that calls, because it may share a group with it that it does not know of yet.
-  const auto membership = context_->handler->membership();
   if (!caller.is_host && !hello.are_urls_recorded && membership != nullptr &&
       membership->contains(hello.from))
     caller.peer_urls.clear();

@@ -1,7 +1,5 @@
 #include "transport/tcp/tcp_context.hpp"
 
-#include <algorithm>
-
 #include "base/founders.hpp"
 
 namespace raftkit::transport {
@@ -13,10 +11,7 @@ Hello hello_to(TcpContext& context, NodeId peer, StreamKind kind) {
     const MembershipPtr membership = context.handler->membership();
     context.own_urls.update(membership);
     hello.founding_digest = base::founding_digest_for(membership, peer);
-    if (membership != nullptr) {
-      const auto callee = std::ranges::find(membership->members, peer, &Member::host_id);
-      if (callee != membership->members.end()) hello.callee_store = callee->store;
-    }
+    context.encounters.introduce(hello, membership);
   }
   context.own_urls.advertise(hello);
   hello.process = context.process;

@@ -12,11 +12,11 @@
 #include "base/no_throw.hpp"
 #include "base/random.hpp"
 #include "transport/context.hpp"
+#include "transport/http/encounters.hpp"
 #include "transport/http/handshake.hpp"
 #include "transport/http/http_call.hpp"
 #include "transport/http/resolver.hpp"
 #include "transport/tcp/own_urls.hpp"
-#include "transport/tcp/predecessors.hpp"
 
 namespace raftkit::transport {
 
@@ -45,7 +45,7 @@ struct TcpContext : TransportContext {
   /// Hello::process. It does not follow from `options.seed`, which a copy of the machine shares.
   std::uint64_t process = 0;
   std::map<NodeId, std::vector<std::string>> host_urls;  ///< of a host's peers, from set_peers()
-  std::vector<Predecessor> predecessors;
+  Encounters encounters;
 };
 
 using TcpContextPtr = std::shared_ptr<TcpContext>;

@@ -4,6 +4,8 @@
 
 #include "transport/peer/peer_set.hpp"
 #include "transport/snapshots/snapshot_transfers.hpp"
+#include "transport/tcp/founder_calls.hpp"
+#include "transport/tcp/heritage_transport.hpp"
 #include "transport/tcp/inbound.hpp"
 #include "transport/tcp/tcp_context.hpp"
 #include "transport/tcp/tcp_peer.hpp"
@@ -30,7 +32,10 @@ SnapshotLimits snapshot_limits(const TcpTransportOptions& options) {
 }
 
 /// Owner: the executor.
-class TcpTransport final : public Transport, public RequestTransport, public GroupTransport {
+class TcpTransport final : public Transport,
+                           public RequestTransport,
+                           public GroupTransport,
+                           public base::HeritageTransport {
  public:
   explicit TcpTransport(const TcpContextPtr& context)
       : context_(context),
@@ -75,8 +80,12 @@ class TcpTransport final : public Transport, public RequestTransport, public Gro
     auto listening = inbound_.start();
     if (!listening) context_->handler = nullptr;
     if (listening) context_->tls->start_checks(context_->executor);
+    if (listening && !context_->encounters.heritage().lone_founders.empty())
+      founder_calls_->start();
     return listening;
   }
+
+  void set_standing(base::StandingPort& port) override { context_->encounters.set_port(port); }
 
   void set_peers(std::vector<PeerAddress> peers) override {
     // The node is in the middle of a change, and shows the new membership only afterwards.
@@ -220,6 +229,7 @@ class TcpTransport final : public Transport, public RequestTransport, public Gro
     context_->request_handler = nullptr;
     context_->group_handler = nullptr;
     inbound_.close();
+    founder_calls_->close();
     peers_.close();
     context_->resolver.close();
     if (context_->tls) context_->tls->stop_checks();
@@ -231,18 +241,19 @@ class TcpTransport final : public Transport, public RequestTransport, public Gro
   PeerSet peers_;
   SnapshotTransfers transfers_;
   Inbound inbound_;
+  std::shared_ptr<FounderCalls> founder_calls_ = std::make_shared<FounderCalls>(context_);
 };
 
 }  // namespace
 
-std::unique_ptr<Transport> make_successor_transport(boost::asio::any_io_executor executor,
-                                                    TcpTransportOptions options,
-                                                    std::shared_ptr<LogSink> log,
-                                                    std::vector<Predecessor> predecessors) {
+std::unique_ptr<Transport> make_heritage_transport(boost::asio::any_io_executor executor,
+                                                   TcpTransportOptions options,
+                                                   std::shared_ptr<LogSink> log,
+                                                   base::Heritage heritage) {
   const std::uint64_t seed = options.seed ? *options.seed : seed_from_system();
   const auto context =
       std::make_shared<TcpContext>(std::move(executor), std::move(options), std::move(log), seed);
-  context->predecessors = std::move(predecessors);
+  context->encounters = Encounters(std::move(heritage));
   return std::make_unique<TcpTransport>(context);
 }
 
@@ -251,7 +262,7 @@ std::unique_ptr<Transport> make_successor_transport(boost::asio::any_io_executor
 std::unique_ptr<Transport> make_tcp_transport(boost::asio::any_io_executor executor,
                                               TcpTransportOptions options,
                                               std::shared_ptr<LogSink> log) {
-  return transport::make_successor_transport(
+  return transport::make_heritage_transport(
       std::move(executor), std::move(options), std::move(log), {});
 }
 

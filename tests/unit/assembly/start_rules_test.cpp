@@ -21,9 +21,9 @@ std::string url(std::uint64_t number) {
 
 class ScriptedPort final : public StartPort {
  public:
-  [[nodiscard]] Result<RemoteCluster> ask(const std::string& asked,
-                                          std::chrono::milliseconds timeout,
-                                          const std::string& /*address*/) override {
+  [[nodiscard]] Result<PeerAnswer> ask(const std::string& asked,
+                                       std::chrono::milliseconds timeout,
+                                       const std::string& /*address*/) override {
     if (answers.contains(asked)) return answers.at(asked);
     wait(timeout);
     return Errc::peer_unreachable;
@@ -32,12 +32,13 @@ class ScriptedPort final : public StartPort {
     return {name};
   }
   [[nodiscard]] bool has_tunnel() const override { return false; }
-  [[nodiscard]] Result<std::optional<Caller>> listen() override { return caller; }
+  [[nodiscard]] Result<std::vector<Caller>> listen() override { return callers; }
   [[nodiscard]] Time now() const override { return now_; }
   void wait(std::chrono::milliseconds time) override { now_ += time; }
+  [[nodiscard]] std::uint64_t draw() override { return 1; }
 
-  std::map<std::string, Result<RemoteCluster>> answers;
-  std::optional<Caller> caller;
+  std::map<std::string, Result<PeerAnswer>> answers;
+  std::vector<Caller> callers;
 
  private:
   Time now_;
@@ -63,7 +64,8 @@ enum class Peer {
   founded,        ///< The same cluster has begun, and has never seen member 1.
   knowing,        ///< The same cluster has seen member 1 run.
   other_empty,    ///< a founder with another token
-  other_founded,  ///< such as a recovered member
+  other_founded,  ///< an unrelated cluster
+  successor,      ///< a member that was recovered from this cluster
 };
 
 struct Three {
@@ -74,8 +76,9 @@ struct Three {
 
   void script(std::uint64_t number, Peer peer) {
     if (peer == Peer::silent) return;
-    const bool is_other = peer == Peer::other_empty || peer == Peer::other_founded;
-    RemoteCluster answer{is_other ? ClusterId{7} : plan.identity.cluster, *plan.membership};
+    const bool is_other = peer == Peer::other_empty || peer >= Peer::other_founded;
+    PeerAnswer answer{{is_other ? ClusterId{7} : plan.identity.cluster, *plan.membership}};
+    if (peer == Peer::successor) answer.heritage = heritage.bequeathed(plan.identity.cluster);
     for (Member& each : answer.membership.members) {
       const bool has_run = each.id == plan.identity.member
                                ? peer == Peer::knowing
@@ -83,11 +86,11 @@ struct Three {
       if (has_run) each.name = "named";
     }
     port.answers.emplace(
-        url(number),
-        peer == Peer::refusing ? Result<RemoteCluster>(Errc::protocol_mismatch) : answer);
+        url(number), peer == Peer::refusing ? Result<PeerAnswer>(Errc::protocol_mismatch) : answer);
   }
 
   ScriptedPort port;
+  base::Heritage heritage{.origins = {5}};
   FirstStart plan = plan_to_found(options_of(3), {}, port).value();
 };
 
@@ -114,6 +117,7 @@ TEST_CASE("An empty member founds only while no other history answers", "[assemb
 
 TEST_CASE("A split counts the peers that have the data or refuse the question", "[assembly]") {
   const auto [second, third, has_quorum] = GENERATE(table<Peer, Peer, bool>({
+      {Peer::silent, Peer::successor, false},
       {Peer::silent, Peer::silent, false},
       {Peer::empty, Peer::empty, false},
       {Peer::other_founded, Peer::silent, false},
@@ -123,8 +127,10 @@ TEST_CASE("A split counts the peers that have the data or refuse the question", 
   CAPTURE(second, third);
   Three cluster(second, third);
 
-  CHECK(find_quorum(*cluster.plan.membership, cluster.plan.identity, cluster.port).empty() !=
-        has_quorum);
+  const Survivors found = find_survivors(
+      *cluster.plan.membership, cluster.plan.identity, cluster.heritage, cluster.port);
+  CHECK(found.quorum.empty() != has_quorum);
+  CHECK(found.rivals.empty() != (third == Peer::successor));
 }
 
 TEST_CASE("A lone founder that its cluster calls needs another token to found", "[assembly]") {
@@ -135,7 +141,7 @@ TEST_CASE("A lone founder that its cluster calls needs another token to found", 
   CHECK(check_nobody_calls(options, port, log).has_value());
 
   const Identity own = plan_to_found(options, {}, port).value().identity;
-  port.caller = Caller{own.cluster, {url(2)}, own.member};
+  port.callers = {{own.cluster, {url(2)}, own.member, GENERATE(false, true)}};
   CHECK_THAT(test::message_of(check_nobody_calls(options, port, log)),
              Catch::Contains(url(2)) && Catch::Contains("another --initial-cluster-token"));
 
@@ -149,11 +155,25 @@ TEST_CASE("A lone founder of a placed cluster joins the host that calls it", "[a
   CHECK(find().value().has_listened);
   CHECK_FALSE(find().value().id.has_value());
 
-  port.caller = Caller{ClusterId{7}, {url(2)}};
+  port.callers = {{ClusterId{7}, {url(2)}}};
   CHECK(find().error() == Errc::cluster_mismatch);
 
-  port.answers.emplace(url(2), RemoteCluster{ClusterId{7}, {}, NodeId{2}, {url(2)}});
+  port.answers.emplace(url(2), PeerAnswer{{ClusterId{7}, {}, NodeId{2}, {url(2)}}});
   CHECK(find().value().id == ClusterId{7});
+}
+
+TEST_CASE("A placed cluster with another token may found where a former founder is sought",
+          "[assembly]") {
+  ScriptedPort port;
+  port.callers = {{ClusterId{7}, {url(2)}, NodeId{1}, true}};
+  const placement::Greeting theirs{.service = {.token = 1}};
+  port.answers.emplace(url(2), PeerAnswer{{ClusterId{7}, {}, NodeId{2}, {url(2)}, theirs.text()}});
+  const auto find = [&](std::uint64_t token) {
+    return find_cluster(options_of(1), {}, {.token = token}, port, *null_log_sink()).value().id;
+  };
+
+  CHECK(find(1) == ClusterId{7});
+  CHECK_FALSE(find(3).has_value());
 }
 
 }  // namespace raftkit::assembly::start_rules_test

@@ -1,5 +1,7 @@
-// Who stops when histories or data directories differ: rules H1 to H3 and H5 of docs/protocol.md.
+// Who stops when histories or data directories differ: rules H1 to H3, H5 and H6 of
+// docs/protocol.md.
 #include "base/random.hpp"
+#include "driver/peers/era.hpp"
 #include "reported_replica.hpp"
 
 namespace raftkit::test::histories_test {
@@ -19,6 +21,12 @@ struct Follower : ReportedReplica {
     MemberReport report = fork_of(peer);
     report.members = {report.members.digest + 2, Index{40}, Index{50}};
     return report;
+  }
+  [[nodiscard]] bool has_contested(std::uint64_t peer) const {
+    return std::ranges::any_of(ports.sent, [peer](const Envelope& each) {
+      return each.to == NodeId{peer} &&
+             driver::decode_report(each.report).value_or(MemberReport()).contests;
+    });
   }
 };
 
@@ -282,7 +290,7 @@ TEST_CASE("A sole voter that has forgotten a membership change stops or waits",
   CHECK((!waits || !leader.node->leads()));
 }
 
-TEST_CASE("A sole voter that is not provably outdated goes on, with an alert",
+TEST_CASE("A sole voter that is not provably outdated stops with the other side",
           "[driver][histories]") {
   SoleVoter leader;
   leader.node->on_peer({NodeId{3}, PeerState::connected});
@@ -294,9 +302,6 @@ TEST_CASE("A sole voter that is not provably outdated goes on, with an alert",
   SECTION("the other side's change precedes the fork") {
     report.members.from = Index{3};
   }
-  SECTION("the other side has other founders") {
-    ++report.founding_digest;
-  }
   SECTION("the other side's lineage does not reach back to the fork") {
     report.history->lineage = {};
     for (std::uint64_t each = 0; each < core::kMaxMarks; ++each)
@@ -306,11 +311,65 @@ TEST_CASE("A sole voter that is not provably outdated goes on, with an alert",
 
   leader.tell(3, report);
 
-  CHECK(leader.ports.failures.empty());
-  CHECK(leader.node->reports().has_rival());
+  CHECK(leader.has_stopped_for(Reason::other_history, 3));
+  CHECK(leader.has_contested(3));
 }
 
-TEST_CASE("A leader of several members goes on, and alerts if the other side does too",
+TEST_CASE("A rival that proves no fork only raises an alert", "[driver][histories]") {
+  SoleVoter leader;
+  leader.node->on_peer({NodeId{3}, PeerState::connected});
+  MemberReport report = leader.grown_fork_of(3);
+  report.members.from = Index{3};
+  SECTION("the other side has other founders") {
+    ++report.founding_digest;
+  }
+  SECTION("its leader has not committed its mark") {
+    report.term = Term{10};
+  }
+  SECTION("it was recovered") {
+    report.term = driver::next_era(report.term);
+    report.history->lineage =
+        core::extend_lineage(report.history->lineage, {{report.term, Index{9}}, 1});
+  }
+  SECTION("only a follower has reported") {
+    report.leads = false;
+  }
+
+  leader.tell(3, report);
+
+  CHECK(leader.ports.failures.empty());
+  CHECK(leader.node->reports().has_rival());
+  leader.disconnect(3);
+  CHECK_FALSE(leader.node->reports().has_rival());
+}
+
+TEST_CASE("A member takes a peer's contest, and passes it on once", "[driver][histories]") {
+  Follower member;
+  member.options.waits_with_verdict = true;
+  member.node.reset();
+  member.start();
+  member.tell(3, member.answer_of(3));
+  MemberReport contest = member.answer_of(2);
+  contest.contests = true;
+
+  member.tell(2, contest);
+  CHECK(member.stored_verdict().value().reason == Reason::other_history);
+  CHECK(member.has_contested(3));
+
+  member.ports.sent.clear();
+  member.tell(2, contest);
+  member.tell(2, member.answer_of(2));
+  member.tick(50);
+  CHECK_FALSE(member.has_contested(3));
+  CHECK(member.stored_verdict());
+
+  MemberReport serving = member.answer_of(3);
+  serving.has_leader = true;
+  member.tell(3, serving);
+  CHECK_FALSE(member.stored_verdict());
+}
+
+TEST_CASE("A leader of several members stops with the other side if that serves too",
           "[driver][histories]") {
   Leader leader;
   MemberReport report = leader.grown_fork_of(3);
@@ -338,11 +397,10 @@ TEST_CASE("A leader of several members goes on, and alerts if the other side doe
 
   leader.tell(sender, report);
 
-  CHECK(leader.ports.failures.empty());
   CHECK(leader.node->differing_peers() == 1);
-  CHECK(leader.node->reports().has_rival() == is_contested);
-  leader.disconnect(sender);
-  CHECK_FALSE(leader.node->reports().has_rival());
+  CHECK(leader.ports.failures.empty() != is_contested);
+  CHECK(leader.has_stopped_for(Reason::other_history, sender) == is_contested);
+  CHECK(leader.has_contested(sender) == is_contested);
 }
 
 TEST_CASE("A member that may not know its side's last change is not outdated",

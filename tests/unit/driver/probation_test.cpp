@@ -32,7 +32,7 @@ Catch::Generators::GeneratorWrapper<Reason> all_reasons() {
                                     Reason::only_copy,
                                     Reason::duplicate,
                                     Reason::outdated,
-                                    Reason::replaced});
+                                    Reason::other_history});
 }
 
 TEST_CASE("A verdict names its reason and its accuser", "[driver][probation]") {

@@ -5,6 +5,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/heritage.hpp"
 #include "unit/service/services.hpp"
 
 namespace raftkit::test::member_succession {
@@ -30,6 +31,28 @@ struct Source : Services {
     options.member.initial_cluster_token = "restored";
     options.member.initial_backup = backup;
     return options;
+  }
+
+  /// Stops all members, and recovers member 0.
+  LaunchOptions recover() {
+    for (std::size_t each = 0; each < 3; ++each)
+      stop(each);
+    LaunchOptions options = member(0);
+    options.member.force_new_cluster = true;
+    ask(start(0, options), "a");
+    return options;
+  }
+  void await_verdict(std::size_t number) {
+    wait_until([&] {
+      const auto status = (*this)[number].status();
+      return !status || status->failure == Errc::history_mismatch;
+    });
+  }
+  void withdraw(std::size_t number) {
+    stop(number);
+    LaunchOptions options = member(number);
+    options.member.withdraw_verdict = true;
+    start(number, options);
   }
 
   std::string backup = places.root / "backup";
@@ -69,16 +92,120 @@ TEST_CASE("Old members stop when they call their successor, and go on if that is
     CHECK(must(cluster.start(each).status()).has_verdict);
   CHECK_FALSE(cluster[1].read_index({.timeout = std::chrono::seconds(1)}).has_value());
 
-  for (const std::size_t each : {1U, 2U}) {
-    cluster.stop(each);
-    LaunchOptions options = cluster.member(each);
-    options.member.withdraw_verdict = true;
-    cluster.start(each, options);
-  }
+  cluster.withdraw(1);
+  cluster.withdraw(2);
   CHECK(ask(cluster[1], "a") == "3");
 }
 
-TEST_CASE("A start that may split a quorum replaces nobody") {
+TEST_CASE("After a mistaken recovery both sides stop, and the majority goes on with its writes") {
+  Source cluster;
+  cluster.recover();
+  cluster.stop(0);
+  cluster.start(1);
+  CHECK(ask(cluster.start(2), "a") == "2");
+  CHECK(ask(cluster[1], "a") == "3");
+
+  cluster.start(0);
+
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster.await_verdict(each);
+  // The recovered member may run on, because it accuses no other history while it has a verdict.
+  cluster.stop(0);
+  CHECK(must(cluster.start(0).status()).has_verdict);
+  cluster.withdraw(1);
+  cluster.withdraw(2);
+  CHECK(ask(cluster[2], "a") == "4");
+}
+
+TEST_CASE("A second successor is refused while the first one answers") {
+  Source cluster;
+  cluster.recover();
+  LaunchOptions second = cluster.member(1);
+  SECTION("a recovery") {
+    second.member.force_new_cluster = true;
+    second.may_split_cluster = GENERATE(false, true);
+  }
+  SECTION("a restore") {
+    second = cluster.restored(1);
+  }
+  SECTION("a restore that was prepared offline") {
+    second = cluster.restored(1);
+    must(initialise(second));
+  }
+
+  CHECK_THAT(message_of(Service::start(second)),
+             Catch::Contains("restored already") && Catch::Contains(cluster.places.url(0)));
+
+  cluster.stop(0);
+  CHECK(ask(cluster.start(1, second), "a") == "2");
+}
+
+TEST_CASE("The same backup can be restored twice, and replaces its source both times") {
+  Source cluster;
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster.stop(each);
+  const LaunchOptions restored = cluster.restored(0);
+  CHECK(ask(cluster.start(0, restored), "a") == "2");
+  cluster.stop(0);
+  std::filesystem::remove_all(restored.member.data_dir);
+
+  CHECK(ask(cluster.start(0, restored), "a") == "2");
+  cluster.start(1);
+  cluster.await_verdict(1);
+  CHECK(ask(cluster[0], "a") == "3");
+}
+
+TEST_CASE("A member that joins a successor, and its backup, know what it has replaced") {
+  Source cluster;
+  cluster.recover();
+  must(cluster[0].add_learner(cluster.places.url(3)));
+  CHECK(ask(cluster.start(3), "a") == "3");
+  wait_until([&] { return must(cluster[3].status()).published; });
+
+  const Membership saved = *must(cluster[3].backup(cluster.backup)).meta.membership;
+  const auto joined = base::Heritage::parse(
+      saved.find(cluster[3].self().id)->attributes.at(base::kHeritageAttribute));
+  CHECK(joined.predecessors.size() == 3);
+  CHECK(joined.origins == std::vector{cluster[0].self().store.value});
+}
+
+TEST_CASE("A backup replaces one of its own cluster, and none of another") {
+  Source cluster;
+  must(cluster[1].backup(cluster.backup));
+  CHECK(ask(cluster.start(3, cluster.restored(3)), "a") == "2");
+
+  CHECK_THAT(message_of(cluster[3].backup(cluster.backup)), Catch::Contains("another cluster"));
+
+  std::filesystem::rename(cluster.backup, cluster.backup + ".old");
+  must(cluster[3].backup(cluster.backup));
+}
+
+TEST_CASE("A cluster calls its removed lone founder, which founds only with another token") {
+  Services cluster(1);
+  const NodeId founder = cluster.start(0).self().id;
+  must_change([&] { return cluster[0].add_learner(cluster.places.url(1)); });
+  const NodeId added = cluster.start(1).self().id;
+  wait_until([&] { return cluster[0].promote(added).has_value(); });
+  must_change([&] { return cluster[1].remove(founder); });
+  cluster.stop(0);
+  std::filesystem::remove_all(cluster.places.directory(0));
+  if (GENERATE(false, true)) {
+    cluster.stop(1);
+    LaunchOptions recovered = cluster.member(1);
+    recovered.member.force_new_cluster = true;
+    cluster.start(1, recovered);
+  }
+  CHECK(ask(cluster[1], "a") == "1");
+
+  LaunchOptions empty = cluster.member(0);
+  CHECK_THAT(message_of(Service::start(empty)), Catch::Contains(cluster.places.url(1)));
+
+  empty.member.initial_cluster_token = "another";
+  CHECK(ask(cluster.start(0, empty), "a") == "1");
+  CHECK(ask(cluster[1], "a") == "2");
+}
+
+TEST_CASE("A start that may split a quorum leaves that quorum serving") {
   Source cluster;
   cluster.stop(0);
   LaunchOptions options = cluster.member(0);

@@ -171,6 +171,7 @@ void SimImages::roll_back() {
 /// Most machines become learners, and then return to images in which they are a quorum of voters.
 /// They go on alone for a while, so that each of two histories has a leader.
 void SimImages::split_voters(const std::vector<SimHost::Image>& images) {
+  has_two_quorums_ = true;
   const std::size_t count = hosts_.size() / 2 + 1;
   for (auto& [id, group] : world_.groups) {
     MembershipChange change;
@@ -241,6 +242,7 @@ void SimImages::forget_growth() {
   for (const auto& [host, image] : images)
     --host->faults.down;
   if (!grow_to(2 * images.size() + 1)) return;
+  has_two_quorums_ = !is_alone || world_.groups.size() > 1;
   switch_checks_off();
   for (const auto& [host, image] : images)
     restore(*host, image);
@@ -346,12 +348,18 @@ void SimImages::clone() {
 
 bool SimImages::is_verdict(const Error& error) {
   return (error == Errc::corrupt_data || error == Errc::store_mismatch ||
-          error == Errc::duplicate_member) &&
+          error == Errc::duplicate_member || error == Errc::history_mismatch) &&
          !error.message().contains("member/");
 }
 
 void SimImages::on_verdict(const SimReplica& replica, const Error& error) {
   world_.marks.hit_if(error.message().contains("only copy"), "images: only copy kept");
+  const auto& verdict = replica.driver().probation().verdict();
+  if (error == Errc::history_mismatch ||
+      (verdict && verdict->reason == base::Verdict::Reason::other_history)) {
+    require(has_two_quorums_, "images: ", replica.id(), " stops for a side that has no quorum");
+    contested_.insert(replica.group().id);
+  }
   judged_.insert_or_assign(&replica, applied_history_of(replica));
 }
 
@@ -439,11 +447,8 @@ void SimImages::compare_those_that_serve(SimGroup& group) {
                                "excuse: nobody serves after a verdict"),
       "images: nobody serves, and no member says why",
       world_.describe());
-  const bool has_alert = std::ranges::any_of(
-      group.serving(), [](const SimReplica* each) { return each->driver().reports().has_rival(); });
   for (const auto& [member, value] : seen) {
-    require(value == seen.begin()->second ||
-                world_.marks.excuses(has_alert, "excuse: two sides serve with an alert"),
+    require(value == seen.begin()->second,
             "images: ",
             seen.begin()->first,
             " and ",
@@ -482,11 +487,25 @@ bool SimImages::have_intact_members_forked(const SimGroup& group) const {
   });
 }
 
+void SimImages::choose_intact_side() {
+  for (const GroupId id : contested_) {
+    for (SimReplica* each : world_.group(id).members()) {
+      SimHost& host = each->host();
+      if (restored_.contains(&host) || std::exchange(host.faults.withdraws_verdicts, true))
+        continue;
+      static_cast<void>(take_image(host));
+      --host.faults.down;
+      world_.marks.hit("images: side chosen");
+    }
+  }
+}
+
 void SimImages::check_intact_quorums() {
   if (restored_.empty()) return;
   for (SimHost* host : hosts_) {
     if (restored_.contains(host)) static_cast<void>(take_image(*host));
   }
+  choose_intact_side();
   for (auto& each : world_.groups) {
     SimGroup& group = each.second;
     // A witness may rightly refuse its vote when a data member is switched off.
@@ -505,11 +524,12 @@ void SimImages::check_intact_quorums() {
       continue;
     world_.last_group = group.id;
     for (const SimReplica* member : group.members())
-      require(!is_intact(member->id()) || !judged_.contains(member),
-              "images: ",
-              member->id(),
-              " has stopped, although it belongs to a quorum that has lost nothing",
-              world_.describe());
+      require(
+          !is_intact(member->id()) || !judged_.contains(member) || contested_.contains(group.id),
+          "images: ",
+          member->id(),
+          " has stopped, although it belongs to a quorum that has lost nothing",
+          world_.describe());
     require_service(group, "a member does not serve with a quorum that has lost nothing");
     world_.marks.hit("images: intact quorum serves");
   }

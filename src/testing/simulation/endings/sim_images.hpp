@@ -14,14 +14,15 @@
 namespace raftkit::testing {
 
 /// Raft promises nothing here, so all other checks are off. Instead, these must hold:
-/// - I1: The members that serve in the end have the same state, or raise an alert. A sole voter
-///   that has forgotten its growth stops.
+/// - I1: The members that serve in the end have the same state. A sole voter that has forgotten
+///   its growth stops.
 /// - I2: No snapshot replaces a state by one that does not continue it.
 /// - I3: Wiped founders that have been told of their loss do not serve again.
 /// - I4: A clone stops, no member listens to it, and its original goes on.
 /// - I5: A leader ignores a member that has acknowledged more than its log holds. Some runs drop
 ///   all reports, as older releases send none. I5 then takes the place of I1 and I2.
 /// - I6: A quorum of members that have lost nothing gets no verdict, and serves without the others.
+///   Only if the others have served too, it needs a withdrawal for that.
 /// - I7: When every member has its own disk back, every member serves.
 ///
 /// The checks look at the spare list of each group. Owner: the simulation.
@@ -57,6 +58,7 @@ class SimImages {
   [[nodiscard]] std::map<NodeId, ListValue> read_everywhere(SimGroup& group);
   void require_service(SimGroup& group, const char* otherwise);
   [[nodiscard]] bool have_intact_members_forked(const SimGroup& group) const;
+  void choose_intact_side();
   void check_intact_quorums();
   /// Lets the hosts start, and the last of them only after the others have written.
   void restart(const std::vector<SimHost*>& hosts);
@@ -73,6 +75,8 @@ class SimImages {
   std::map<const SimReplica*, ListValue> values_;      // as last seen in this run of the process
   std::map<std::uint64_t, ListValue> predecessors_;    // by the hash of a value
   const SimHost* clone_ = nullptr;
+  std::set<GroupId> contested_;
+  bool has_two_quorums_ = false;
   bool drops_reports_ = false;
 };
 

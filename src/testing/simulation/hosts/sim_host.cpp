@@ -138,7 +138,7 @@ void SimHost::make_engine(runtime::EngineOptions options) {
   run_->engine = std::make_shared<runtime::Engine>(
       executor_of(run_->system),
       std::move(options),
-      runtime::EngineParts{borrowed, transport, sink, run_->metrics, &run_->system, this});
+      runtime::EngineParts{borrowed, transport, sink, run_->metrics, this});
 }
 
 Result<void> SimHost::start_node() {

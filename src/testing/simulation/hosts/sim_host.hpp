@@ -96,6 +96,7 @@ class SimHost final : private runtime::EngineTracer {
     SimTime resumed_at{0};     ///< after the last pause
     bool is_lost = false;      ///< its disk is gone or damaged, so another host takes its place
     bool is_forsaken = false;  ///< it stays down, mute or deaf after the other faults
+    bool withdraws_verdicts = false;
   };
 
   SimHost(SimWorld& world, NodeId id, Site site, Kind kind);

@@ -50,6 +50,7 @@ GroupOptions SimReplica::prepare() {
   options.node.seed = world_.random.next();
   options.node.join = !is_founder();
   // Before that, a verdict must fail the run.
+  options.node.withdraw_verdict = host_.faults.withdraws_verdicts;
   options.node.wait_with_verdict =
       world_.images != nullptr && (world_.options.placed || world_.options.seed / 8 % 2 == 0);
   if (world_.is_level_held) options.node.held_level = world_.previous_version;

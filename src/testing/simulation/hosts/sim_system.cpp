@@ -5,35 +5,8 @@
 
 namespace raftkit::testing {
 
-namespace {
-
-struct SimExecutor {
-  using Never = boost::asio::execution::blocking_t::never_t;
-
-  runtime::SimulatedSystem* system;
-
-  friend bool operator==(const SimExecutor&, const SimExecutor&) = default;
-
-  [[nodiscard]] static boost::asio::execution_context& query(
-      boost::asio::execution::context_t /*property*/) {
-    static boost::asio::execution_context context;  // Asio keeps its service for strands here.
-    return context;
-  }
-  [[nodiscard]] static constexpr Never query(
-      boost::asio::execution::blocking_t /*property*/) noexcept {
-    return {};
-  }
-
-  template <class Handler>
-  void execute(Handler handler) const {
-    system->post(std::move(handler));
-  }
-};
-
-}  // namespace
-
 boost::asio::any_io_executor executor_of(runtime::SimulatedSystem& system) {
-  return SimExecutor{&system};
+  return runtime::SimulatedExecutor{&system};
 }
 
 void SimSystem::post(SimAction handler) {
