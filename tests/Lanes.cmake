@@ -32,7 +32,7 @@ set(RAFTKIT_LANE_asan ${sanitized} "unit/(core|driver|storage)"
 set(RAFTKIT_LANE_sequential
   "unit/(core|driver|hub|placement|timers|simulator|.*_example)" "conformance/.*"
   "property/(cores.*|plans.*|hooks|pinned_plans|quiet_hour|.*_model|simulation_brief|simulation_files)"
-  "property/simulated_.*")
+  "property/(simulated_.*|starts.*)")
 
 # is_listed(<variable> <name> <pattern>...)
 function(is_listed variable name)

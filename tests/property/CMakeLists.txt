@@ -66,6 +66,17 @@ foreach(name IN ITEMS cores plans)
   set_tests_properties(property/${name}_many PROPERTIES ENVIRONMENT RC_PARAMS=max_success=2500)
 endforeach()
 
+# Foundings, recoveries and restores through the real start.
+add_executable(raftkit-sim-starts starts/machine.cpp starts/main.cpp starts/operator.cpp)
+target_include_directories(raftkit-sim-starts PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
+target_link_libraries(raftkit-sim-starts PRIVATE raftkit::testing raftkit::raftkit raftkit_warnings)
+raftkit_test_code(raftkit-sim-starts)
+raftkit_uses_asio(raftkit-sim-starts)
+raftkit_test(property/starts COMMAND $<TARGET_FILE:raftkit-sim-starts> {seed} 200)
+raftkit_test(property/starts_notices_old_rules COMMAND $<TARGET_FILE:raftkit-sim-starts> {seed} 600 --as-0.8.0)
+raftkit_test(property/starts_release TIMEOUT 3600 COMMAND $<TARGET_FILE:raftkit-sim-starts> {seed+1000} 2000)
+raftkit_busy_tests(property/starts property/starts_notices_old_rules property/starts_release)
+
 # Plans that once showed something, or that say what a fault must do.
 raftkit_test(property/pinned_plans COMMAND $<TARGET_FILE:raftkit-sim> --plan ${CMAKE_CURRENT_SOURCE_DIR}/scenarios)
 
