@@ -23,7 +23,7 @@ using placement::FoundHost;
 struct FoundCluster {
   std::optional<ClusterId> id;  ///< Without one, the host founds, or fails to join.
   std::vector<PeerAddress> hosts = {};
-  bool has_listened = false;  ///< for the whole time, and nobody has called
+  bool has_listened = false;  ///< for the whole time, and no cluster has called
 };
 
 /// Decides which cluster the empty directory of a placed host joins, by the answers at `urls`.
