@@ -45,11 +45,12 @@ Result<bool> may_split(storage::Disk& disk,
   base::Heritage heritage = base::Heritage::of(**known);
   heritage.add(read_heritage(disk, directory));
   const auto [quorum, rivals] = find_survivors(**known, identity, heritage, port);
-  if (quorum.empty() && rivals.empty()) {
-    const auto written = write_heritage(disk, directory, heritage.bequeathed(identity.cluster));
-    return written.transform([] { return true; });
+  const bool is_free = quorum.empty() && rivals.empty();
+  if (is_free || (has_flag && launch.may_split_cluster && !quorum.empty())) {
+    // Beside a quorum, even an earlier predecessor would make the two clusters rivals.
+    const auto next = is_free ? heritage.bequeathed(identity.cluster) : base::Heritage();
+    return write_heritage(disk, directory, next).transform([] { return true; });
   }
-  if (has_flag && launch.may_split_cluster && !quorum.empty()) return true;
   const std::string members = config::join(quorum.empty() ? rivals : quorum);
   const std::string obstacle =
       quorum.empty() ? "has been recovered or restored already" : "has a quorum";

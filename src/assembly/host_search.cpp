@@ -52,7 +52,8 @@ class Search {
 };
 
 /// A cluster with another token may look for its former founder at this address for ever.
-Result<std::optional<Caller>> await_own_cluster(const placement::ServiceMark& own,
+Result<std::optional<Caller>> await_own_cluster(const config::MemberOptions& options,
+                                                const placement::ServiceMark& own,
                                                 StartPort& port,
                                                 LogSink& log) {
   const auto has_other_token = [&own](const FoundHost& each) {
@@ -60,8 +61,9 @@ Result<std::optional<Caller>> await_own_cluster(const placement::ServiceMark& ow
   };
   const auto callers = listen_for_cluster(port, log);
   if (!callers) return callers.error();
+  const auto plan = plan_to_found(options, {}, port);
   for (const Caller& each : *callers) {
-    if (!each.seeks_founder ||
+    if (!each.seeks_founder || (plan && plan->identity.member == each.callee) ||
         std::ranges::none_of(find_hosts(each.peer_urls, port), has_other_token))
       return std::optional(each);
   }
@@ -119,7 +121,7 @@ Result<FoundCluster> find_cluster(const config::MemberOptions& options,
     is_open = is_open_after_asking(urls);
   bool has_listened = false;
   if (is_open && listens) {
-    const auto caller = await_own_cluster(own, port, log);
+    const auto caller = await_own_cluster(options, own, port, log);
     if (!caller) return caller.error();
     has_listened = !*caller;
     is_open_after_asking(*caller ? (*caller)->peer_urls : urls);

@@ -24,8 +24,8 @@ namespace {
 /// A history as an old log or a backup describes it.
 struct OldHistory {
   Membership known;
-  NodeId self;  // It counts as running, and is not asked.
-  std::vector<std::string> own_urls;
+  NodeId self;                        // It counts as running.
+  std::vector<std::string> own_urls;  // They are not asked.
   std::function<bool(const PeerAnswer&)> owns;
   std::function<bool(const PeerAnswer&)> is_replaced_by;
 };
@@ -35,10 +35,11 @@ struct OldHistory {
 Survivors survivors_of(const OldHistory& history, StartPort& port) {
   Survivors found;
   const auto ask = [&](const Member& member) -> std::optional<Membership> {
-    if (member.id == history.self || member.peer_urls == history.own_urls) return std::nullopt;
+    if (member.peer_urls.empty() || member.peer_urls == history.own_urls) return std::nullopt;
     auto answer = port.members(member.peer_urls, std::chrono::seconds(1));
     // A member that refuses this one's certificate may well serve with the others.
-    if (!answer && answer.error() == Errc::protocol_mismatch) return history.known;
+    if (!answer && answer.error() == Errc::protocol_mismatch && member.id != history.self)
+      return history.known;
     if (!answer || !is_founded(*answer)) return std::nullopt;
     if (history.is_replaced_by(*answer)) {
       found.rivals.push_back(member.peer_urls.front());
@@ -77,7 +78,8 @@ Survivors survivors_of(const Restore& restore, const base::Heritage& source, Sta
   // host IDs.
   const auto owns = [&](const PeerAnswer& answer) {
     if (answer.host != NodeId{0}) return restore.source.contains(answer.host);
-    return std::ranges::any_of(base::Heritage::of(answer.membership).origins, is_in_source);
+    return std::ranges::any_of(base::Heritage::of(answer.membership).origins, is_in_source) ||
+           std::ranges::any_of(answer.heritage.origins, is_in_source);
   };
   const auto is_replaced_by = [&](const PeerAnswer& answer) {
     return !answer.membership.contains(restore.self) &&
@@ -106,6 +108,7 @@ Survivors find_survivors(const Membership& known,
       return answer.heritage.replaces(identity.cluster, each);
     });
   };
+  // This process does not listen yet, so an answer at its own URLs comes from its original.
   return survivors_of({known, identity.member, {}, owns, is_replaced_by}, port);
 }
 

@@ -19,8 +19,9 @@ struct Survivors {
   std::vector<std::string> rivals;  ///< They belong to another successor of that history.
 };
 
-/// Asks the members that this one would leave. A member that refuses the question counts, and an
-/// empty one does not. It blocks for a second for each URL that is silent.
+/// Asks the members that this one would leave, and its own recorded address. A member that refuses
+/// the question counts, and an empty one does not. It blocks for a second for each URL that is
+/// silent.
 [[nodiscard]] Survivors find_survivors(const Membership& known,
                                        const Identity& identity,
                                        const base::Heritage& heritage,

@@ -348,6 +348,14 @@ Result<void> write_saved_hosts(storage::Disk& disk,
   HostList source{.version = {}, .hosts = list->hosts, .origin = list->origin};
   base::Heritage heritage = cluster.heritage();
   heritage.origins = {list->origin};
+  for (const auto& [id, host] : list->hosts) {
+    if (host.is_founder && !host.is_retired)
+      heritage.add({.lone_founders = {{id, host.member.peer_urls}}});
+  }
+  for (const auto& [id, host] : list->former_founders) {
+    if (!std::ranges::contains(list->departed, id))
+      heritage.add({.lone_founders = {{id, host.peer_urls}}});
+  }
   if (!source.hosts.empty())
     source.hosts.begin()->second.member.attributes[base::kHeritageAttribute] = heritage.text();
   return storage::write_file_atomically(

@@ -84,6 +84,12 @@ base::Standing Site::standing() const {
   return {serves ? serving : begun, origin()};
 }
 
+bool Site::is_former_founder(NodeId peer) const {
+  return list_->former_founders.contains(peer) ||
+         (!list_->hosts.empty() && !list_->hosts.contains(peer) &&
+          std::ranges::contains(setup_.heritage.lone_founders, peer, &PeerAddress::node));
+}
+
 /// The other hosts of this side may know no address of the other side.
 void Site::contest(NodeId /*peer*/, const Error& why) {
   if (is_marked_) return;
@@ -268,6 +274,11 @@ void Site::connect() {
   for (const auto& [host, member] : list_->former_founders) {
     if (!std::ranges::contains(list_->departed, host)) urls.try_emplace(host, member.peer_urls);
   }
+  for (const PeerAddress& founder : setup_.heritage.lone_founders) {
+    const auto has_address = [&](const auto& each) { return each.second == founder.peer_urls; };
+    if (!list_->hosts.empty() && std::ranges::none_of(urls, has_address))
+      urls.try_emplace(founder.node, founder.peer_urls);
+  }
   if (urls.empty()) {
     for (const Member& founder : setup_.founding_hosts)
       urls.try_emplace(founder.id, founder.peer_urls);
@@ -293,9 +304,8 @@ void Site::connect() {
 
 std::vector<NodeId> Site::peers() const {
   std::vector<NodeId> hosts = links().hosts();
-  std::erase_if(hosts, [this](NodeId host) {
-    return links().is_foreign(host) || list_->former_founders.contains(host);
-  });
+  std::erase_if(
+      hosts, [this](NodeId host) { return links().is_foreign(host) || is_former_founder(host); });
   return hosts;
 }
 

@@ -60,7 +60,7 @@ struct Setup {
   /// Keeps this directory from starting again. It may block.
   std::function<void()> mark_as_clone = [] {};
   std::function<void()> mark_as_replaced = [] {};  ///< may block
-  base::Heritage heritage = {};                    ///< for backups
+  base::Heritage heritage = {};
 };
 
 [[nodiscard]] History history_of(const driver::Driver& replica);
@@ -198,9 +198,7 @@ class Site final : private base::StandingPort {
   void store_addresses();
   void stop_if_clone();
   [[nodiscard]] base::Standing standing() const override;
-  [[nodiscard]] bool is_former_founder(NodeId peer) const override {
-    return list_->former_founders.contains(peer);
-  }
+  [[nodiscard]] bool is_former_founder(NodeId peer) const override;
   void contest(NodeId peer, const Error& why) override;
   void stop_with_mark(const std::function<void()>& mark, const Error& error);
 

@@ -586,7 +586,7 @@ void SimTransport::tick() {
     fail(id,
          PeerState::disconnected,
          Error(Errc::timed_out, "write timeout: the peer has stopped reading data"));
-  if (!encounters_.heritage().lone_founders.empty()) call_founders();
+  if (groups_ == nullptr && !encounters_.heritage().lone_founders.empty()) call_founders();
   next_tick_ = process_.now() + kIdleTimeout / 4;
   process_.post(kIdleTimeout / 4, [this] { tick(); });
 }

@@ -72,8 +72,10 @@ bool Encounters::have_both_served(const Hello& hello,
   if (own.origin == 0 && is_founded_twice(hello, self, *members)) return true;
   // A backup that is restored twice yields the same cluster ID, but another origin.
   if (hello.cluster == self.cluster && (own.origin == 0 || own.origin == hello.side)) return false;
+  // A survivor keeps its store ID, which the members of its new cluster then expect here.
+  const bool is_survivor = hello.callee_store == self.store;
   return std::ranges::any_of(hello.replaced, [&](std::uint64_t each) {
-    return each == self.store.value || each == own.origin ||
+    return (each == self.store.value && !is_survivor) || each == own.origin ||
            std::ranges::contains(heritage_.origins, each) ||
            std::ranges::contains(heritage_.predecessors, each, &base::Predecessor::origin);
   });
@@ -89,6 +91,8 @@ Encounters::Outcome Encounters::judge(const Hello& hello,
     if (is_contested) return Outcome::stop_both;
     return may_accuse && is_replaced(hello) ? Outcome::stop_caller : Outcome::none;
   }
+  // The founder has moved, and calls itself. Or the caller runs on a copy of its directory.
+  if (hello.store == self.store) return Outcome::ignore;
   if (is_contested) return Outcome::stop_callee;
   // A host notices a second founding by the origin in its caller's beats.
   if (hello.versions.max >= kGroupVersion)

@@ -80,7 +80,9 @@ class TcpTransport final : public Transport,
     auto listening = inbound_.start();
     if (!listening) context_->handler = nullptr;
     if (listening) context_->tls->start_checks(context_->executor);
-    if (listening && !context_->encounters.heritage().lone_founders.empty())
+    // A placed host calls its lone founders as peers.
+    if (listening && context_->group_handler == nullptr &&
+        !context_->encounters.heritage().lone_founders.empty())
       founder_calls_->start();
     return listening;
   }

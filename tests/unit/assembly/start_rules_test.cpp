@@ -133,6 +133,17 @@ TEST_CASE("A split counts the peers that have the data or refuse the question", 
   CHECK(found.rivals.empty() != (third == Peer::successor));
 }
 
+TEST_CASE("A restore knows its source after all members were replaced", "[assembly]") {
+  Three cluster(Peer::knowing, Peer::knowing);
+  Restore restore{.backup = "backup", .source = *cluster.plan.membership, .own_urls = {url(1)}};
+  restore.source.members.front().store = StoreId{5};
+  CHECK(review_restore(restore, cluster.port).value().replaces({}, 5));
+
+  for (auto& [asked, answer] : cluster.port.answers)
+    answer->heritage = cluster.heritage;
+  CHECK_THAT(test::message_of(review_restore(restore, cluster.port)), Catch::Contains("a quorum"));
+}
+
 TEST_CASE("A lone founder that its cluster calls needs another token to found", "[assembly]") {
   config::MemberOptions options = options_of(1);
   ScriptedPort port;

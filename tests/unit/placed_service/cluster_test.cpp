@@ -443,6 +443,28 @@ TEST_CASE("The old machine of a moved host stops", "[founding]") {
   count_to(cluster[3], 3);
 }
 
+TEST_CASE("A restored cluster calls the lone founder of its source, which then joins it",
+          "[founding]") {
+  const TemporaryDirectory root;
+  Cluster cluster(1);
+  cluster.placement.replicas = 1;
+  count_to(cluster.add(0), 1);
+  cluster.add(1);
+  cluster.await_replicas(1, kGroups / 2);
+  must(cluster[0].backup_cluster(root / "backup"));
+  cluster.stop(0);
+  cluster.stop(1);
+  std::filesystem::remove_all(cluster.places.directory(0));
+  HostLaunchOptions restored = cluster.placed(1);
+  restored.member.data_dir = root / "restored";
+  restored.member.initial_join.clear();
+  restored.member.initial_cluster = restored.member.name + "=" + cluster.places.url(1);
+  restored.member.initial_backup = root / "backup";
+  count_to(cluster.start(1, restored), 2);
+
+  count_to(cluster.add(0), 3);
+}
+
 TEST_CASE("An old host stops when it calls a restored one, and goes on if that is given up",
           "[founding]") {
   const TemporaryDirectory root;

@@ -42,6 +42,25 @@ struct Source : Services {
     ask(start(0, options), "a");
     return options;
   }
+  void restore_all() {
+    for (std::size_t each = 0; each < 3; ++each) {
+      stop(each);
+      std::filesystem::remove_all(places.directory(each));
+    }
+    std::vector<std::future<void>> starts;
+    for (std::size_t each = 0; each < 3; ++each) {
+      LaunchOptions options = member(each);
+      options.member.initial_backup = backup;
+      starts.push_back(
+          std::async(std::launch::async, [this, each, options] { start(each, options); }));
+      // The last one asks the others while they listen.
+      std::this_thread::sleep_for(std::chrono::milliseconds(200));
+    }
+    for (auto& each : starts)
+      each.get();
+    for (std::size_t each = 0; each < 3; ++each)
+      wait_until([&] { return must((*this)[each].status()).published; });
+  }
   void await_verdict(std::size_t number) {
     wait_until([&] {
       const auto status = (*this)[number].status();
@@ -207,6 +226,7 @@ TEST_CASE("A cluster calls its removed lone founder, which founds only with anot
 
 TEST_CASE("A start that may split a quorum leaves that quorum serving") {
   Source cluster;
+  if (GENERATE(false, true)) cluster.restore_all();
   cluster.stop(0);
   LaunchOptions options = cluster.member(0);
   options.member.force_new_cluster = options.may_split_cluster = true;
@@ -216,6 +236,23 @@ TEST_CASE("A start that may split a quorum leaves that quorum serving") {
   cluster.stop(1);
   CHECK(ask(cluster.start(1), "a") == "2");
   CHECK_FALSE(must(cluster[1].status()).has_verdict);
+}
+
+TEST_CASE("A forced copy of a sole member is refused while its original runs") {
+  Services cluster(1);
+  CHECK(ask(cluster.start(0), "a") == "1");
+  cluster.stop(0);
+  std::filesystem::copy(cluster.places.directory(0),
+                        cluster.places.directory(1),
+                        std::filesystem::copy_options::recursive);
+  cluster.start(0);
+  LaunchOptions copy = cluster.member(1);
+  copy.member.force_new_cluster = true;
+
+  CHECK_THAT(message_of(Service::start(copy)), Catch::Contains(cluster.places.url(0)));
+
+  cluster.stop(0);
+  CHECK(ask(cluster.start(1, copy), "a") == "2");
 }
 
 TEST_CASE("A restore beside a quorum of its source needs peer URLs of its own") {
@@ -235,25 +272,8 @@ TEST_CASE("A restore beside a quorum of its source needs peer URLs of its own") 
 
 TEST_CASE("The founders of one restore do not take each other for its source") {
   Source cluster;
-  for (std::size_t each = 0; each < 3; ++each) {
-    cluster.stop(each);
-    std::filesystem::remove_all(cluster.places.directory(each));
-  }
-
-  std::vector<std::future<Result<Service>>> starts;
-  for (std::size_t each = 0; each < 3; ++each) {
-    LaunchOptions options = cluster.member(each);
-    options.member.initial_backup = cluster.backup;
-    starts.push_back(std::async(std::launch::async, [options] { return Service::start(options); }));
-    // The last one asks the others while they listen.
-    std::this_thread::sleep_for(std::chrono::milliseconds(200));
-  }
-
-  std::vector<Service> restored;
-  restored.reserve(starts.size());
-  for (auto& each : starts)
-    restored.push_back(must(each.get()));
-  CHECK(ask(restored.front(), "a") == "2");
+  cluster.restore_all();
+  CHECK(ask(cluster[0], "a") == "2");
 }
 
 TEST_CASE("A restore finds a quorum of members that its backup does not know") {

@@ -149,6 +149,9 @@ TEST_CASE("The call for a former founder never stops its caller", "[encounters]"
   CHECK(cluster.calls(again) == Outcome::stop_callee);
   CHECK(cluster.calls(End(8, 1, 20, successor_of(0, {12}))) == Outcome::stop_callee);
 
+  again.seeks_founder = true;  // It has moved, and its old URL still leads to it.
+  CHECK(again.calls(again) == Outcome::ignore);
+
   cluster.own = {Stage::begun, 5};
   CHECK(cluster.calls(End(8, 1, 20, successor_of(0, {5}))) == Outcome::ignore);
 }
