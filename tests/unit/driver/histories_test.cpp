@@ -307,6 +307,8 @@ TEST_CASE("A sole voter that is not provably outdated stops with the other side"
     for (std::uint64_t each = 0; each < core::kMaxMarks; ++each)
       report.history->lineage =
           core::extend_lineage(report.history->lineage, {at(9 + each, 4 + each), 1});
+    report.term = Term{8 + core::kMaxMarks};
+    report.history->settled = Index{100};
   }
 
   leader.tell(3, report);

@@ -133,16 +133,16 @@ TEST_CASE("The reason decides whether another member than the accuser may vouch"
   }
   SECTION("it follows") {
     report.has_leader = true;
-    lifted = {Reason::only_copy};
+    lifted = {Reason::only_copy, Reason::other_history};
   }
   SECTION("it leads, but has not committed its mark") {
     report.has_leader = report.leads = true;
     report.term = Term{3};
-    lifted = {Reason::only_copy};
+    lifted = {Reason::only_copy, Reason::other_history};
   }
   SECTION("it leads") {
     report.has_leader = report.leads = true;
-    lifted = {Reason::only_copy, Reason::duplicate, Reason::lost_entries};
+    lifted = {Reason::only_copy, Reason::duplicate, Reason::lost_entries, Reason::other_history};
   }
 
   member.tell(3, report);

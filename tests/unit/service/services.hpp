@@ -74,6 +74,9 @@ class Services {
     return running_.at(number).emplace(must(Service::start(std::move(options), std::move(more))));
   }
   Service& start(std::size_t number) { return start(number, member(number)); }
+  void adopt(std::size_t number, Service service) {
+    running_.at(number).emplace(std::move(service));
+  }
   void start_founders() {
     for (std::size_t each = 0; each < founders_; ++each)
       start(each);

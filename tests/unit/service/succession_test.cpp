@@ -47,17 +47,17 @@ struct Source : Services {
       stop(each);
       std::filesystem::remove_all(places.directory(each));
     }
-    std::vector<std::future<void>> starts;
+    std::vector<std::future<Result<Service>>> starts;
     for (std::size_t each = 0; each < 3; ++each) {
       LaunchOptions options = member(each);
       options.member.initial_backup = backup;
       starts.push_back(
-          std::async(std::launch::async, [this, each, options] { start(each, options); }));
+          std::async(std::launch::async, [options] { return Service::start(options); }));
       // The last one asks the others while they listen.
       std::this_thread::sleep_for(std::chrono::milliseconds(200));
     }
-    for (auto& each : starts)
-      each.get();
+    for (std::size_t each = 0; each < 3; ++each)
+      adopt(each, must(starts.at(each).get()));
     for (std::size_t each = 0; each < 3; ++each)
       wait_until([&] { return must((*this)[each].status()).published; });
   }
