@@ -50,10 +50,17 @@ bool has_foreign_backup(const std::string& path, const Membership& own, storage:
   const MembershipPtr members = earlier ? (*earlier)->meta().membership : nullptr;
   if (members == nullptr) return false;
   const auto theirs = base::Heritage::of(*members).origins;
-  const auto ours = base::Heritage::of(own).origins;
-  const auto mark = core::mark_at(members->lineage, (*earlier)->meta().last.index);
-  return !theirs.empty() && std::ranges::find_first_of(theirs, ours) == theirs.end() &&
-         (!mark || mark != core::mark_at(own.lineage, mark->entry.index));
+  const base::Heritage ours = base::Heritage::of(own);
+  if (theirs.empty() || std::ranges::find_first_of(theirs, ours.origins) != theirs.end())
+    return false;
+  const Index last = (*earlier)->meta().last.index;
+  if (const auto mark = core::mark_at(members->lineage, last);
+      mark && mark == core::mark_at(own.lineage, last))
+    return false;
+  // A successor that was restored from this very backup has all its data.
+  const bool is_restored = ours.replaces({}, theirs.front()) && !core::mark_at(own.lineage, last) &&
+                           core::mark_at(own.lineage, last + 1);
+  return !is_restored;
 }
 
 Result<BackupInfo> write_captured(const Capture& capture,
