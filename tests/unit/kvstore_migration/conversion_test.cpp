@@ -51,7 +51,7 @@ struct Host {
   }
 
   void check_member() {
-    Names parts = {"advertised", "identity", "snapshots", "state"};
+    Names parts = {"advertised", "heritage", "identity", "snapshots", "state"};
     if (origin == Origin::used) parts.emplace_back("etcd");
     if (options.wal_dir.empty()) parts.emplace_back("log");
     std::sort(parts.begin(), parts.end());

@@ -109,6 +109,7 @@ void SimImages::switch_checks_off() {
   for (auto& [id, group] : world_.groups) {
     began_at_[id] = group.checks.oracle().last_chosen();
     group.checks.switch_off();
+    roles_[id].insert({group.membership().voters, group.membership().learners});
   }
 }
 
@@ -171,7 +172,6 @@ void SimImages::roll_back() {
 /// Most machines become learners, and then return to images in which they are a quorum of voters.
 /// They go on alone for a while, so that each of two histories has a leader.
 void SimImages::split_voters(const std::vector<SimHost::Image>& images) {
-  has_two_quorums_ = true;
   const std::size_t count = hosts_.size() / 2 + 1;
   for (auto& [id, group] : world_.groups) {
     MembershipChange change;
@@ -242,7 +242,7 @@ void SimImages::forget_growth() {
   for (const auto& [host, image] : images)
     --host->faults.down;
   if (!grow_to(2 * images.size() + 1)) return;
-  has_two_quorums_ = !is_alone || world_.groups.size() > 1;
+  is_decidable_ = is_alone;
   switch_checks_off();
   for (const auto& [host, image] : images)
     restore(*host, image);
@@ -297,6 +297,10 @@ void SimImages::mount_late(bool begins_empty) {
     restore(*hosts_[place], own[place]);
     --hosts_[place]->faults.down;
     write_for(milliseconds(world_.random.below(5'000)));
+  }
+  if (!contested_.empty()) {
+    restored_.clear();
+    choose_intact_side();
   }
   for (auto& [id, group] : world_.groups)
     require_service(group, "a member does not serve, although every member has its own disk back");
@@ -357,10 +361,18 @@ void SimImages::on_verdict(const SimReplica& replica, const Error& error) {
   const auto& verdict = replica.driver().probation().verdict();
   if (error == Errc::history_mismatch ||
       (verdict && verdict->reason == base::Verdict::Reason::other_history)) {
-    require(has_two_quorums_, "images: ", replica.id(), " stops for a side that has no quorum");
+    require(roles_[replica.group().id].size() > 1 && !is_decidable_,
+            "images: ",
+            replica.id(),
+            " stops although the rules can tell which side is right");
     contested_.insert(replica.group().id);
   }
   judged_.insert_or_assign(&replica, applied_history_of(replica));
+}
+
+void SimImages::note_roles(const SimReplica& replica) {
+  const Membership& members = *replica.driver().membership();
+  roles_[replica.group().id].insert({members.voters, members.learners});
 }
 
 void SimImages::on_started(const SimReplica& replica) {
@@ -368,6 +380,7 @@ void SimImages::on_started(const SimReplica& replica) {
 }
 
 void SimImages::on_applied(const SimReplica& replica, const driver::ApplyBatch& batch) {
+  note_roles(replica);
   // Earlier commands may belong to other lists.
   const bool is_replay =
       batch.commands.empty() || batch.commands.front().id.index <= began_at_.at(replica.group().id);

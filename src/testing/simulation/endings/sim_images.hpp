@@ -1,6 +1,7 @@
 // The end of a simulation in which disks return to older images, are wiped or are cloned.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -23,7 +24,8 @@ namespace raftkit::testing {
 ///   all reports, as older releases send none. I5 then takes the place of I1 and I2.
 /// - I6: A quorum of members that have lost nothing gets no verdict, and serves without the others.
 ///   Only if the others have served too, it needs a withdrawal for that.
-/// - I7: When every member has its own disk back, every member serves.
+/// - I7: When every member has its own disk back, every member serves. If the members have changed
+///   meanwhile, that may need a withdrawal.
 ///
 /// The checks look at the spare list of each group. Owner: the simulation.
 class SimImages {
@@ -59,6 +61,7 @@ class SimImages {
   void require_service(SimGroup& group, const char* otherwise);
   [[nodiscard]] bool have_intact_members_forked(const SimGroup& group) const;
   void choose_intact_side();
+  void note_roles(const SimReplica& replica);
   void check_intact_quorums();
   /// Lets the hosts start, and the last of them only after the others have written.
   void restart(const std::vector<SimHost*>& hosts);
@@ -76,7 +79,9 @@ class SimImages {
   std::map<std::uint64_t, ListValue> predecessors_;    // by the hash of a value
   const SimHost* clone_ = nullptr;
   std::set<GroupId> contested_;
-  bool has_two_quorums_ = false;
+  /// Two sides can each have a leader only if they count different voters or learners.
+  std::map<GroupId, std::set<std::array<std::vector<NodeId>, 2>>> roles_;
+  bool is_decidable_ = false;  // A sole voter has forgotten its growth.
   bool drops_reports_ = false;
 };
 
