@@ -96,9 +96,9 @@ class RocksDbStateMachine : public StateMachine {
   /// The writes of one command. To delete a range, use its GetWriteBatch().
   using Batch = rocksdb::WriteBatchWithIndex;
 
-  /// An open database. Only read from it: all writes go through a Batch.
+  /// An open database. It refuses writes with Status::NotSupported, because only a Batch writes.
   struct Database {
-    rocksdb::DB* db = nullptr;  ///< It is never null, and may be a wrapper of RocksDB's own object.
+    rocksdb::DB* db = nullptr;  ///< It is never null, and is a wrapper of RocksDB's own object.
     std::map<std::string, rocksdb::ColumnFamilyHandle*, std::less<>>
         families;  ///< The column families by name.
   };

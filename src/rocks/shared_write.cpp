@@ -84,7 +84,7 @@ std::optional<Bytes> SharedWrite::during(const Target& target,
 /// Another thread may or may not work for the command. So it must get no exception, and the command
 /// may neither count nor run again.
 void SharedWrite::before_read() {
-  if (base::BesideCommands::is_marked()) return;
+  if (is_over_ || base::BesideCommands::is_marked()) return;
   const std::lock_guard lock(mutex_);
   if (of_command_ == nullptr || is_over_) return;
   if (stored_for_read_)

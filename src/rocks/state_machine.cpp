@@ -186,7 +186,7 @@ struct RocksDbStateMachine::Impl {
       batch.Clear();
       write();
     }
-    return machine.apply_command(command, *database, batch);
+    return machine.apply_command(command, *guarded, batch);
   }
 
   /// Adds the writes of the entries up to `index` to the next write.
@@ -253,7 +253,7 @@ struct RocksDbStateMachine::Impl {
   std::shared_ptr<rocks::SharedWrite> shared;
   std::mutex mutex;  // guards the next two against readers on other threads
   std::shared_ptr<OpenDatabase> database;
-  rocks::DatabasePtr guarded;  // what the program gets in its place, while commands share writes
+  rocks::DatabasePtr guarded;  // what the program gets in its place
   std::unique_ptr<rocks::Memtables> memtables;
   Result<void> reopened;  // the outcome of the last attempt
   Clock::time_point reopened_at;
@@ -280,7 +280,7 @@ std::shared_ptr<const RocksDbStateMachine::Database> RocksDbStateMachine::databa
   }
   const std::lock_guard lock(impl_->mutex);
   if (impl_->database == nullptr) throw StateDamaged("RocksDB could not open the database");
-  return impl_->shared->is_over() ? impl_->database : impl_->guarded;
+  return impl_->guarded;
 }
 
 std::shared_ptr<const void> RocksDbStateMachine::pin_state_for_thread() const {

@@ -10,14 +10,74 @@ namespace raftkit::rocks {
 
 namespace {
 
-/// RocksDB's other forms of these reads lead to the ones here.
-class View final : public rocksdb::StackableDB {
+/// A write beside the batch would not be atomic with the applied index, so a kill would repeat it.
+/// RocksDB's other forms of these writes lead to the ones here.
+class ReadOnly : public rocksdb::StackableDB {
  public:
-  using Columns = rocksdb::PinnableWideColumns;
   using Handle = rocksdb::ColumnFamilyHandle;
-  using Options = rocksdb::ReadOptions;
   using Slice = rocksdb::Slice;
   using Status = rocksdb::Status;
+  using Writing = rocksdb::WriteOptions;
+  using StackableDB::CreateColumnFamilyWithImport;
+  using StackableDB::Delete;
+  using StackableDB::DeleteRange;
+  using StackableDB::IngestExternalFile;
+  using StackableDB::Merge;
+  using StackableDB::Put;
+  using StackableDB::PutEntity;
+  using StackableDB::SingleDelete;
+  using StackableDB::StackableDB;
+
+  // NOLINTBEGIN(readability-named-parameter): all arguments are ignored
+  Status Write(const Writing&, rocksdb::WriteBatch*) override { return refusal(); }
+  Status Put(const Writing&, Handle*, const Slice&, const Slice&) override { return refusal(); }
+  Status Put(const Writing&, Handle*, const Slice&, const Slice&, const Slice&) override {
+    return refusal();
+  }
+  Status PutEntity(const Writing&, Handle*, const Slice&, const rocksdb::WideColumns&) override {
+    return refusal();
+  }
+  Status Merge(const Writing&, Handle*, const Slice&, const Slice&) override { return refusal(); }
+  Status Delete(const Writing&, Handle*, const Slice&) override { return refusal(); }
+  Status Delete(const Writing&, Handle*, const Slice&, const Slice&) override { return refusal(); }
+  Status SingleDelete(const Writing&, Handle*, const Slice&) override { return refusal(); }
+  Status SingleDelete(const Writing&, Handle*, const Slice&, const Slice&) override {
+    return refusal();
+  }
+  Status DeleteRange(const Writing&, Handle*, const Slice&, const Slice&) override {
+    return refusal();
+  }
+  Status IngestExternalFile(Handle*,
+                            const std::vector<std::string>&,
+                            const rocksdb::IngestExternalFileOptions&) override {
+    return refusal();
+  }
+  Status IngestExternalFiles(const std::vector<rocksdb::IngestExternalFileArg>&) override {
+    return refusal();
+  }
+  Status CreateColumnFamilyWithImport(const rocksdb::ColumnFamilyOptions&,
+                                      const std::string&,
+                                      const rocksdb::ImportColumnFamilyOptions&,
+                                      const rocksdb::ExportImportFilesMetaData&,
+                                      Handle**) override {
+    return refusal();
+  }
+  Status DropColumnFamily(Handle*) override { return refusal(); }
+  Status DropColumnFamilies(const std::vector<Handle*>&) override { return refusal(); }
+  // NOLINTEND(readability-named-parameter)
+
+ private:
+  static Status refusal() {
+    return Status::NotSupported(
+        "this database is only for reading: write to the batch of apply_command() instead");
+  }
+};
+
+/// RocksDB's other forms of these reads lead to the ones here.
+class View final : public ReadOnly {
+ public:
+  using Columns = rocksdb::PinnableWideColumns;
+  using Options = rocksdb::ReadOptions;
   using Value = rocksdb::PinnableSlice;
   using StackableDB::Get;
   using StackableDB::GetEntity;
@@ -29,7 +89,7 @@ class View final : public rocksdb::StackableDB {
   enum class Shows : std::uint8_t { snapshot, files, present };
 
   View(const DatabasePtr& live, Shows what, std::function<void()> before_read)
-      : StackableDB(std::shared_ptr<rocksdb::DB>(live, live->db)),
+      : ReadOnly(std::shared_ptr<rocksdb::DB>(live, live->db)),
         view{this, live->families},
         what_(what),
         before_read_(std::move(before_read)) {

@@ -1,4 +1,5 @@
-// The forms in which a database is shown to readers, to compaction filters and to commands.
+// The forms in which a database is shown to readers, to compaction filters and to commands. All
+// of them refuse writes.
 #pragma once
 
 #include <functional>

@@ -217,7 +217,7 @@ TEST_CASE("The journal of release 0.7.0 is read, and folded by the next write") 
   {
     const auto open = state.machine->database();
     const auto put = [&](const std::string& key, const std::string& value) {
-      IndexedRows::check(open->db->Put({}, open->families.at("raftkit"), key, value));
+      IndexedRows::check(open->db->GetRootDB()->Put({}, open->families.at("raftkit"), key, value));
     };
     const Bytes answer = sessions::encode_answer({SessionStatus::applied, Index{2}, {}});
     const std::string journal = "journal" + std::string(7, '\0');
@@ -241,8 +241,9 @@ TEST_CASE("A journal that is missing or invalid is damage") {
     const auto open = state.machine->database();
     auto* const own = open->families.at("raftkit");
     const std::string key = own_rows(state).upper_bound("applied")->first;
-    IndexedRows::check(GENERATE(false, true) ? open->db->Delete({}, own, key)
-                                             : open->db->Put({}, own, key, "\xFF\xFF"));
+    IndexedRows::check(GENERATE(false, true)
+                           ? open->db->GetRootDB()->Delete({}, own, key)
+                           : open->db->GetRootDB()->Put({}, own, key, "\xFF\xFF"));
   }
   state.compact();
 

@@ -101,7 +101,7 @@ TEST_CASE("A compaction that does not fit holds up neither commands nor flushes"
   rocksdb::WriteBatch empty;
   rocksdb::WriteOptions unlogged;
   unlogged.disableWAL = true;
-  wait_until([&] { return !failed->db->Write(unlogged, &empty).ok(); });
+  wait_until([&] { return !failed->db->GetRootDB()->Write(unlogged, &empty).ok(); });
   state.files.is_full = false;
 
   state.apply({"c"});

@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <fstream>
 #include <rocksdb/table.h>
+#include <set>
 
 #include "raftkit/file_snapshot.hpp"
 
@@ -114,6 +115,46 @@ TEST_CASE("RocksDB keeps its data and sessions through a restart, and in a backu
   }
 }
 
+TEST_CASE("Each database that a program gets refuses writes") {
+  struct Writer final : RocksDbStateMachine {
+    explicit Writer(const StateMachineHome& home)
+        : RocksDbStateMachine(home), at_start(write(*database())) {}
+
+    /// Returns the text of the refusals if they are equal.
+    static std::string write(const Database& database) {
+      rocksdb::DB& db = *database.db;
+      rocksdb::WriteBatch batch;
+      const std::set outcomes = {db.Put({}, "a", "b").ToString(),
+                                 db.Merge({}, "a", "b").ToString(),
+                                 db.Delete({}, "a").ToString(),
+                                 db.SingleDelete({}, "a").ToString(),
+                                 db.DeleteRange({}, db.DefaultColumnFamily(), "a", "b").ToString(),
+                                 db.Write({}, &batch).ToString(),
+                                 db.IngestExternalFile({"file"}, {}).ToString(),
+                                 db.DropColumnFamily(database.families.at("raftkit")).ToString()};
+      return outcomes.size() == 1 ? *outcomes.begin() : "they differ";
+    }
+    Bytes apply_command(const Command& /*command*/,
+                        const Database& database,
+                        Batch& /*batch*/) override {
+      static_cast<void>(Text::in(database));  // The first read ends the sharing of writes.
+      return Bytes::copy_of(write(database));
+    }
+
+    std::string at_start;
+  };
+  Services cluster(1);
+  cluster.machine = [](const auto& home) { return std::make_unique<Writer>(home); };
+  const Service& member = cluster.start(0);
+
+  const std::string refusal = ask(member, "first");
+  CHECK_THAT(refusal, Catch::Contains("the batch of apply_command()"));
+  CHECK(ask(member, "second") == refusal);
+  CHECK(must(member.read<Writer>([](const Writer& own) { return own.at_start; })) == refusal);
+  CHECK(must(member.read_in_parallel<Writer>(
+            [](const Writer& own) { return Writer::write(*own.database()); })) == refusal);
+}
+
 TEST_CASE("A cluster starts from an existing RocksDB database") {
   Texts old(1);
   if (GENERATE(false, true)) {  // Its sessions have indexes that the new log has not reached.
@@ -122,8 +163,9 @@ TEST_CASE("A cluster starts from an existing RocksDB database") {
   } else {
     const Text plain({old.first_database(0).parent_path(), true}, {});
     const auto database = plain.database();
-    Text::check(database->db->DropColumnFamily(database->families.at("raftkit")));
-    Text::check(database->db->Put({}, "text", "old"));  // It is only in RocksDB's own log.
+    Text::check(database->db->GetRootDB()->DropColumnFamily(database->families.at("raftkit")));
+    Text::check(
+        database->db->GetRootDB()->Put({}, "text", "old"));  // It is only in RocksDB's own log.
   }
   Texts texts(1);
 

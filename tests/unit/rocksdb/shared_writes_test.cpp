@@ -134,7 +134,7 @@ TEST_CASE("A command that throws leaves no write, and those before it keep their
 /// A flush fails in the background, and the database takes no writes afterwards.
 void fail_a_flush(LoneDatabase& state) {
   const auto open = state.machine->database();
-  IndexedRows::check(open->db->Put({}, "other", ""));
+  IndexedRows::check(open->db->GetRootDB()->Put({}, "other", ""));
   state.files.is_full = true;
   CHECK_THROWS(state.compact());
   state.files.is_full = false;
