@@ -87,6 +87,9 @@ struct RocksDbOptions {
 ///       }
 ///     };
 ///
+/// After a restore, a Service calls the factory again, so the class may keep what its constructor
+/// has read. The new object takes over the open database with the first object's options.
+///
 /// A full disk, a lack of descriptors and a failed flush only pause the replica. A class that keeps
 /// files of its own must wrap this one, because it cannot override async_sync().
 ///
@@ -168,7 +171,7 @@ class RocksDbStateMachine : public StateMachine {
 
  private:
   struct Impl;
-  std::unique_ptr<Impl> impl_;
+  std::shared_ptr<Impl> impl_;
 };
 
 }  // namespace raftkit

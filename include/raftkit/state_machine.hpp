@@ -3,6 +3,7 @@
 // Tier: start.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -233,6 +234,10 @@ class StateMachine {
       const SnapshotMeta& meta);
 
   /// @}
+
+  /// Returns the object that raftkit shows to the program. Only raftkit overrides it, to replace a
+  /// RocksDbStateMachine after a restore. Threads: any.
+  [[nodiscard]] virtual StateMachine& present_object() { return *this; }
 };
 
 /// Forwards every call to another state machine. Derive from it, and override what should differ.
@@ -253,54 +258,59 @@ class StateMachineWrapper : public StateMachine {
   explicit StateMachineWrapper(StateMachine* machine) : machine_(machine) {}
 
   /// Returns the wrapped state machine.
-  [[nodiscard]] StateMachine& machine() { return *machine_; }
+  [[nodiscard]] StateMachine& machine() { return *std::atomic_ref(machine_).load(); }
   /// Returns the wrapped state machine.
-  [[nodiscard]] const StateMachine& machine() const { return *machine_; }
+  [[nodiscard]] const StateMachine& machine() const { return *std::atomic_ref(machine_).load(); }
 
   void apply(std::span<const Command> commands, EntryId last, std::span<Bytes> results) override {
-    machine_->apply(commands, last, results);
+    machine().apply(commands, last, results);
   }
   [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override {
-    return machine_->capture(meta);
+    return machine().capture(meta);
   }
   [[nodiscard]] Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta) override {
-    return machine_->restore(meta);
+    return machine().restore(meta);
   }
   [[nodiscard]] Result<Bytes> answer_query(const Bytes& query) const override {
-    return machine_->answer_query(query);
+    return machine().answer_query(query);
   }
   [[nodiscard]] std::optional<TimedCommand> next_timed_command() const override {
-    return machine_->next_timed_command();
+    return machine().next_timed_command();
   }
   [[nodiscard]] CommandVersions command_versions() const override {
-    return machine_->command_versions();
+    return machine().command_versions();
   }
-  [[nodiscard]] StateMachineKind kind() const override { return machine_->kind(); }
-  [[nodiscard]] Result<Index> applied_index() override { return machine_->applied_index(); }
+  [[nodiscard]] StateMachineKind kind() const override { return machine().kind(); }
+  [[nodiscard]] Result<Index> applied_index() override { return machine().applied_index(); }
   void async_sync(std::function<void(Result<Index>)> done) override {
-    machine_->async_sync(std::move(done));
+    machine().async_sync(std::move(done));
   }
-  [[nodiscard]] bool has_file_snapshots() const override { return machine_->has_file_snapshots(); }
-  [[nodiscard]] bool survives_full_disk() const override { return machine_->survives_full_disk(); }
-  void require_room_to_apply() override { machine_->require_room_to_apply(); }
+  [[nodiscard]] bool has_file_snapshots() const override { return machine().has_file_snapshots(); }
+  [[nodiscard]] bool survives_full_disk() const override { return machine().survives_full_disk(); }
+  void require_room_to_apply() override { machine().require_room_to_apply(); }
   [[nodiscard]] std::shared_ptr<ClusterClock> clock_of_sessions() const override {
-    return machine_->clock_of_sessions();
+    return machine().clock_of_sessions();
   }
   [[nodiscard]] bool answers_queries_in_parallel() const override {
-    return machine_->answers_queries_in_parallel();
+    return machine().answers_queries_in_parallel();
   }
   [[nodiscard]] std::shared_ptr<const void> pin_state_for_thread() const override {
-    return machine_->pin_state_for_thread();
+    return machine().pin_state_for_thread();
   }
-  [[nodiscard]] std::uint32_t digest_version() const override { return machine_->digest_version(); }
+  [[nodiscard]] std::uint32_t digest_version() const override { return machine().digest_version(); }
   [[nodiscard]] Result<std::unique_ptr<DigestSource>> capture_digest(
       const SnapshotMeta& meta) override {
-    return machine_->capture_digest(meta);
+    return machine().capture_digest(meta);
   }
+
+ protected:
+  /// Forwards all later calls to `next`, which must outlive the wrapper. Other threads may be
+  /// inside a call meanwhile.
+  void wrap(StateMachine& next) { std::atomic_ref(machine_).store(&next); }
 
  private:
   std::unique_ptr<StateMachine> owned_;
-  StateMachine* machine_;
+  mutable StateMachine* machine_;
 };
 
 /// Where a state machine may keep its data.

@@ -29,7 +29,7 @@ Result<ClusterId> install_seed(const Seed& seed,
   return base::no_throw(Errc::state_machine_failed, [&]() -> Result<ClusterId> {
     if (auto known = base::check_level(*founders, state_machine.command_versions().newest); !known)
       return known.error();
-    const auto digest = seed.install(state_machine, {seed.last, founders});
+    const auto digest = seed.install(state_machine.present_object(), {seed.last, founders});
     if (!digest) return digest.error();
     if (auto at_index = driver::check_installed(state_machine, seed.last.index); !at_index)
       return at_index.error();

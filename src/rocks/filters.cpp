@@ -22,7 +22,7 @@ const Filters*& filters_of_thread() {
 template <class Call>
 bool Filters::run(const Call& call) {
   const std::shared_lock open(gate_);
-  if (machine_ == nullptr) return false;
+  if (owner_ == nullptr) return false;
   filters_of_thread() = this;
   base::time_of_thread() = cluster_time_;
   const auto done = base::no_throw(Errc::state_machine_failed, [&] {
@@ -124,9 +124,9 @@ class Filters::Factory final : public rocksdb::CompactionFilterFactory {
   std::shared_ptr<rocksdb::CompactionFilterFactory> factory_;
 };
 
-const Filters* Filters::running_for(const RocksDbStateMachine& machine) {
+const Filters* Filters::running_for(const void* owner) {
   const Filters* const running = filters_of_thread();
-  return running != nullptr && running->machine_ == &machine ? running : nullptr;
+  return running != nullptr && running->owner_ == owner ? running : nullptr;
 }
 
 void Filters::take_over(rocksdb::ColumnFamilyOptions& family) {
@@ -135,16 +135,15 @@ void Filters::take_over(rocksdb::ColumnFamilyOptions& family) {
   family.compaction_filter = nullptr;
 }
 
-void Filters::start(const RocksDbStateMachine& machine,
-                    const RocksDbStateMachine::Database& database) {
+void Filters::start(const void* owner, const RocksDbStateMachine::Database& database) {
   const std::lock_guard closed(gate_);
-  machine_ = &machine;
+  owner_ = owner;
   view_ = flushed_view_of(database);
 }
 
 void Filters::stop() {
   const std::lock_guard closed(gate_);
-  machine_ = nullptr;
+  owner_ = nullptr;
   view_ = nullptr;
 }
 

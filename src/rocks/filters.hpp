@@ -17,13 +17,14 @@ namespace raftkit::rocks {
 /// these. Thread-safe.
 class Filters : public std::enable_shared_from_this<Filters> {
  public:
-  /// Returns the filters of `machine` if the calling thread is inside one of them, or null.
-  [[nodiscard]] static const Filters* running_for(const RocksDbStateMachine& machine);
+  /// Returns the filters of `owner` if the calling thread is inside one of them, or null.
+  [[nodiscard]] static const Filters* running_for(const void* owner);
 
   /// Replaces the family's filter, if it has one, with one that calls it through this object.
   void take_over(rocksdb::ColumnFamilyOptions& family);
-  /// Compactions keep all rows before start() and after stop(), because a filter may use `machine`.
-  void start(const RocksDbStateMachine& machine, const RocksDbStateMachine::Database& database);
+  /// Compactions keep all rows before start() and after stop(), because a filter may use the state
+  /// machine.
+  void start(const void* owner, const RocksDbStateMachine::Database& database);
   /// Waits for the calls that are running.
   void stop();
 
@@ -46,7 +47,7 @@ class Filters : public std::enable_shared_from_this<Filters> {
   [[nodiscard]] bool has_older_reads() const { return older_reads_.use_count() > 1; }
 
   std::shared_mutex gate_;  // guards the next two, and is held during a filter's call
-  const RocksDbStateMachine* machine_ = nullptr;
+  const void* owner_ = nullptr;
   DatabasePtr view_;
   std::atomic<std::uint64_t> index_ = 0;
   std::atomic<std::uint64_t> cluster_time_ = 0;

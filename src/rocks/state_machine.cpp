@@ -10,6 +10,7 @@
 
 #include "base/full_disk.hpp"
 #include "base/no_throw.hpp"
+#include "base/renewal.hpp"
 #include "rocks/batch.hpp"
 #include "rocks/files.hpp"
 #include "rocks/shared_write.hpp"
@@ -35,7 +36,7 @@ struct Shortage : std::runtime_error {
 };
 
 struct Pin {
-  const RocksDbStateMachine* machine = nullptr;
+  const void* owner = nullptr;
   std::shared_ptr<const void> read;
   rocks::DatabasePtr view;
 };
@@ -161,7 +162,8 @@ struct RocksDbStateMachine::Impl {
     if (auto replaced = snapshots->make_current(path); !replaced) return replaced;
     applied = open();
     if (!applied) applied = rocks::as_shortage(applied.error()).error();
-    return applied ? Result<void>() : applied.error();
+    if (!applied) return applied.error();
+    return after_restore != nullptr && *after_restore ? (*after_restore)() : Result<void>();
   }
 
   /// Repeats `step` while it lacks disk space. An exception would pass through the program's own
@@ -261,22 +263,34 @@ struct RocksDbStateMachine::Impl {
   std::chrono::seconds compaction_pause{0};
   bool are_compactions_started = false;
   bool are_filters_started = false;
+  std::shared_ptr<std::function<Result<void>()>> after_restore;  // as in base::Renewal
 };
 
-RocksDbStateMachine::RocksDbStateMachine(const StateMachineHome& home, RocksDbOptions options)
-    : impl_(std::make_unique<Impl>(home, std::move(options))) {}
+RocksDbStateMachine::RocksDbStateMachine(const StateMachineHome& home, RocksDbOptions options) {
+  base::Renewal* const renewal = base::Renewal::current();
+  const bool is_renewed = renewal != nullptr && renewal->holder == nullptr &&
+                          (renewal->store.expired() || renewal->directory == home.directory);
+  if (is_renewed) impl_ = std::static_pointer_cast<Impl>(renewal->store.lock());
+  if (impl_ == nullptr) impl_ = std::make_shared<Impl>(home, std::move(options));
+  if (!is_renewed) return;
+  *renewal = {home.directory, impl_, this, renewal->after_restore};
+  impl_->after_restore = renewal->after_restore;
+}
 
 RocksDbStateMachine::~RocksDbStateMachine() {
   if (impl_->database != nullptr) impl_->database->filters().stop();
+  impl_->are_filters_started = false;
+  if (impl_.use_count() > 1) return;
   // If this fails, the journal stays, and the next start reads it.
   static_cast<void>(base::no_throw(Errc::state_machine_failed, [this] { return impl_->fold(); }));
   impl_->memtables.reset();
 }
 
 std::shared_ptr<const RocksDbStateMachine::Database> RocksDbStateMachine::database() const {
-  if (const auto* filters = rocks::Filters::running_for(*this)) return filters->flushed_view();
+  if (const auto* filters = rocks::Filters::running_for(impl_.get()))
+    return filters->flushed_view();
   for (const Pin* pin : pins_of_thread()) {
-    if (pin->machine == this) return pin->view;
+    if (pin->owner == impl_.get()) return pin->view;
   }
   const std::lock_guard lock(impl_->mutex);
   if (impl_->database == nullptr) throw StateDamaged("RocksDB could not open the database");
@@ -289,8 +303,8 @@ std::shared_ptr<const void> RocksDbStateMachine::pin_state_for_thread() const {
   const auto live = impl_->database;
   lock.unlock();
   if (live == nullptr) return nullptr;
-  const auto pin =
-      std::make_shared<const Pin>(Pin{this, live->filters().begin_read(), rocks::view_of(live)});
+  const auto pin = std::make_shared<const Pin>(
+      Pin{impl_.get(), live->filters().begin_read(), rocks::view_of(live)});
   pins_of_thread().push_front(pin.get());
   return {pin.get(), [pin](const Pin* /*same*/) { std::erase(pins_of_thread(), pin.get()); }};
 }
@@ -312,7 +326,7 @@ void RocksDbStateMachine::apply(std::span<const Command> commands,
   if (!impl_->are_compactions_started && Impl::Clock::now() >= impl_->compactions_due)
     impl_->are_compactions_started = impl_->database->start_compactions().has_value();
   if (!std::exchange(impl_->are_filters_started, true))
-    impl_->database->filters().start(*this, *impl_->database);
+    impl_->database->filters().start(impl_.get(), *impl_->database);
   impl_->database->maybe_adjust_levels();
   Batch batch(impl_->options.database.comparator, 0, /*overwrite_key=*/true);
   const sessions::StoredTable::CarryOut carry_out = [&](const Command& command) {
@@ -358,7 +372,8 @@ void RocksDbStateMachine::require_room_to_apply() {
 }
 
 Result<Index> RocksDbStateMachine::applied_index() {
-  if (const auto* filters = rocks::Filters::running_for(*this)) return filters->flushed_index();
+  if (const auto* filters = rocks::Filters::running_for(impl_.get()))
+    return filters->flushed_index();
   return impl_->applied;
 }
 

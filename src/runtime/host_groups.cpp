@@ -94,7 +94,7 @@ Result<std::string> install_seed(GroupOptions& options,
   if (auto known = base::check_level(*beginning.membership, parts.versions.newest); !known)
     return std::move(known).error();
   if (auto valid = driver::check_seed(beginning); !valid) return std::move(valid).error();
-  const auto installed = seed->install(parts.state_machine, beginning);
+  const auto installed = seed->install(parts.state_machine.present_object(), beginning);
   if (!installed) return installed.error();
   if (auto fits = driver::check_installed(parts.state_machine, seed->last.index); !fits)
     return std::move(fits).error();

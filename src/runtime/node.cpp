@@ -76,7 +76,7 @@ NodeStatus Node::status() const {
 }
 
 StateMachine& Node::state_machine() const {
-  return impl_->state_machine();
+  return impl_->state_machine().present_object();
 }
 
 Subscription Node::subscribe(boost::asio::any_io_executor on,

@@ -2,6 +2,7 @@
 #include <stdexcept>
 
 #include "base/beside_commands.hpp"
+#include "runtime/group.hpp"
 #include "service/service_calls.hpp"
 
 namespace raftkit {
@@ -37,14 +38,15 @@ Result<void> tell_node(RunningService& service,
 
 /// Returns the function for a read of Node, which itself reports only the code of an exception.
 template <class Look>
-auto keeping_message(Answer<void>& answer, const StateMachine& machine, Look look) {
+auto keeping_message(Answer<void>& answer, Node& node, Look look) {
+  StateMachine& machine = runtime::Group::of(node).state_machine();
   const auto thrown = std::make_shared<std::string>();
   answer.give = [thrown, give = std::move(answer.give)](const Result<void>& outcome) mutable {
     give(outcome || thrown->empty() ? outcome : Error(outcome.error().code(), *thrown));
   };
   return [thrown, &machine, look = std::move(look)](const ReadPosition& position = {}) {
     try {
-      look(machine, position);
+      look(machine.present_object(), position);
     } catch (const std::exception& failure) {
       *thrown = std::string("the read has thrown: ") + failure.what();
       throw;
@@ -95,7 +97,7 @@ void Replica::start_read(Answer<void> answer,
                          const CallLimits& limits,
                          PositionedReader look) const {
   on_node(*service_, group_, std::move(answer), limits, [&](const auto& node, auto token) {
-    auto read = keeping_message(token.target.answer, node->state_machine(), std::move(look));
+    auto read = keeping_message(token.target.answer, *node, std::move(look));
     node->async_read(std::move(read), std::move(token));
   });
 }
@@ -104,7 +106,7 @@ void Replica::start_read_local(Answer<void> answer,
                                const CallLimits& limits,
                                PositionedReader look) const {
   on_node(*service_, group_, std::move(answer), limits, [&](const auto& node, auto token) {
-    auto read = keeping_message(token.target.answer, node->state_machine(), std::move(look));
+    auto read = keeping_message(token.target.answer, *node, std::move(look));
     node->async_read_local(std::move(read), std::move(token));
   });
 }
@@ -119,8 +121,9 @@ Result<void> Replica::read_here(const CallLimits& limits, const Reader& look) co
   });
   if (!caught_up) return caught_up;
   try {
-    const auto pinned = base::pin_for_parallel_read(held.node->state_machine());
-    look(held.node->state_machine());
+    const StateMachine& machine = held.node->state_machine();
+    const auto pinned = base::pin_for_parallel_read(machine);
+    look(machine);
   } catch (const StateDamaged& found) {
     held.node->repair_damage(found.what());
     return Error(Errc::damaged, found.what());

@@ -1,6 +1,7 @@
 #include "service/running_service.hpp"
 
 #include <chrono>
+#include <functional>
 #include <istream>
 #include <system_error>
 #include <thread>
@@ -16,6 +17,7 @@
 #include "runtime/group.hpp"
 #include "runtime/group_manager.hpp"
 #include "runtime/session_commands.hpp"
+#include "service/renewed_machine.hpp"
 #include "service/standard_input.hpp"
 
 namespace raftkit::serving {
@@ -68,6 +70,9 @@ Result<void> RunningService::start(LaunchOptions options) {
     if (tune) tune(node);
     move_answer(node);
   };
+  if (options.state_machine)
+    options.state_machine =
+        std::bind_front(RenewedMachine::create, std::move(options.state_machine));
   auto member = launch(network_->executor(), std::move(options));
   if (!member) return std::move(member).error();
   member_ = *std::move(member);
@@ -93,6 +98,12 @@ Result<void> RunningService::start(HostLaunchOptions options) {
     if (tune) tune(group, node);
     move_answer(node);
   };
+  options.state_machine =
+      [make = std::make_shared<decltype(options.state_machine)>(std::move(options.state_machine))](
+          GroupId group, const StateMachineHome& home) {
+        return RenewedMachine::create(
+            [make, group](const auto& own) { return (*make)(group, own); }, home);
+      };
   auto host = launch_host(network_->executor(), std::move(options));
   if (!host) return std::move(host).error();
   host_ = *std::move(host);

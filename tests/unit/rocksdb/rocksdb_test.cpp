@@ -115,6 +115,49 @@ TEST_CASE("RocksDB keeps its data and sessions through a restart, and in a backu
   }
 }
 
+TEST_CASE("After a restore, commands and reads meet a new object, and the old one stays usable") {
+  struct Cached final : RocksDbStateMachine {
+    explicit Cached(const StateMachineHome& home)
+        : RocksDbStateMachine(home), text(Text::in(*database())) {}
+
+    Bytes apply_command(const Command& command,
+                        const Database& /*database*/,
+                        Batch& batch) override {
+      check(batch.Put("text", text.append(command.payload.view())));
+      return Bytes::copy_of(text);
+    }
+
+    std::string text;
+  };
+  Texts texts(1);
+  std::vector<const Cached*> made;
+  texts.machine = [&](const auto& home) {
+    auto machine = std::make_unique<Cached>(home);
+    made.push_back(machine.get());
+    return machine;
+  };
+  ask(texts.start(0), "a");
+  std::size_t restored = 0;
+  SECTION("from a backup") {
+    const std::string backup = texts.places.root / "backup";
+    must(texts[0].backup(backup));
+    texts.stop(0);
+    fs::remove_all(texts.places.directory(0));
+    texts.start_from(seed_from_backup(backup));
+  }
+  SECTION("from a leader's snapshot") {
+    must(texts[0].add_learner(texts.places.url(restored = 1)));
+    must(texts[0].snapshot());
+    must(texts.start(1).read_index());
+  }
+
+  CHECK(ask(texts[restored], "b") == "ab");
+  CHECK(must(texts[restored].read<Cached>([](const Cached& own) { return own.text; })) == "ab");
+  REQUIRE(made.size() == 3);
+  CHECK(made.at(1)->text.empty());
+  CHECK(Text::in(*made.at(1)->database()) == "ab");
+}
+
 TEST_CASE("Each database that a program gets refuses writes") {
   struct Writer final : RocksDbStateMachine {
     explicit Writer(const StateMachineHome& home)
