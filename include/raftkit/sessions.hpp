@@ -30,9 +30,9 @@ namespace runtime {
 class GroupClock;
 }
 
-/// The ID of a session, from 1 to below 2^53. It is the log index of the entry that opened the
-/// session, and after a restore or a recovery a random number. It is no secret: a server must check
-/// by its own means that a session belongs to the client that names it.
+/// The ID of a session, from 1 to below 2^53. The leader draws it, so another group or a later
+/// cluster answers that the session has expired. It is no secret: a server must check by its own
+/// means that a session belongs to the client that names it.
 struct SessionId : detail::StrongInt<SessionId> {
   using StrongInt::StrongInt;
 };
@@ -51,8 +51,8 @@ struct SessionOptions {
   /// answers.
   std::uint64_t max_answer_bytes = std::uint64_t{256} << 10;
   /// Of the cluster: to open one more, the sessions that were used least recently are forgotten.
-  /// From 1 to 100,000.
-  std::uint32_t max_sessions = 10'000;
+  /// From 1 to 100,000. The leader replaces it with 100,000, so no caller can lower the limit.
+  std::uint32_t max_sessions = 100'000;
 
   friend bool operator==(const SessionOptions&, const SessionOptions&) = default;
 
@@ -67,7 +67,7 @@ struct PlainCommand {
 
 struct OpenSession {
   SessionOptions options;
-  SessionId id = {};  ///< Leave it 0. After a restore or a recovery, the leader draws it.
+  SessionId id = {};  ///< Leave it 0, because the leader draws it.
 };
 
 struct SessionCommand {

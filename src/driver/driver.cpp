@@ -4,6 +4,7 @@
 
 #include "base/level.hpp"
 #include "base/random.hpp"
+#include "base/session_use.hpp"
 #include "driver/recovery.hpp"
 
 namespace raftkit::driver {
@@ -78,8 +79,8 @@ Driver::Driver(const DriverOptions& options,
     options.clock->begin(whole == nullptr
                              ? last_entry()
                              : EntryId{term_of(*whole, whole->last).value_or(Term()), whole->last});
-    proposals_.set_stamp([this](Proposal& proposal) { stamp(proposal); });
   }
+  proposals_.set_stamp([this](Proposal& proposal) { stamp(proposal); });
   if (recovered.promise_milliseconds > options.self.settings.promise_milliseconds)
     promise_.inherit(ports.now() + recovered.promise_milliseconds * 1'000'000);
 }
@@ -341,8 +342,7 @@ void Driver::on_forwarded(Envelope& envelope) {
   const bool is_change =
       std::ranges::contains(request.proposals, EntryType::membership, &Proposal::type);
   const bool may_append = leads() && !refusal() && !awaits_time();
-  if (may_append && options_.clock != nullptr)
-    std::ranges::for_each(request.proposals, [this](Proposal& each) { stamp(each); });
+  if (may_append) std::ranges::for_each(request.proposals, [this](Proposal& each) { stamp(each); });
   if (may_append && std::ranges::all_of(request.proposals, fits) &&
       membership_requests_.are_still_valid(request.proposals)) {
     // Answered before the entries themselves are sent, so that their sender knows where to expect
@@ -377,7 +377,10 @@ bool Driver::awaits_time() const {
 }
 
 void Driver::stamp(Proposal& proposal) {
-  if (proposal.type == EntryType::normal) options_.clock->stamp(proposal.payload, term());
+  if (proposal.type != EntryType::normal) return;
+  if (options_.clock != nullptr) options_.clock->stamp(proposal.payload, term());
+  if (options_.complete_command && proposal.payload.view().starts_with(base::kSessionRequestMagic))
+    options_.complete_command(proposal.payload);
 }
 
 /// A member gets no entries after its removal, so it would never learn what became of a command

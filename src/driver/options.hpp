@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 
 #include "raftkit/raft_options.hpp"
@@ -53,6 +54,8 @@ struct DriverOptions {
   bool waits_with_verdict = false;
   bool awaits_all_founders = false;
   Timekeeper* clock = nullptr;  ///< null if the commands carry no time; it outlives the driver
+  /// A leader passes each command that may be a session request to it, before it appends that.
+  std::function<void(Bytes&)> complete_command = {};
 
   [[nodiscard]] std::optional<std::uint32_t> lowest_hold() const {
     if (held_level && cluster_hold) return std::min(held_level, cluster_hold);

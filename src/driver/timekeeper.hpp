@@ -21,7 +21,7 @@ class Timekeeper : public base::Interface {
   /// The replica starts with a log that ends at `last`.
   virtual void begin(EntryId last) = 0;
   /// Gives the present time to a command that this replica is about to append as the leader of
-  /// `term`. In a renewed history, it also draws the ID of a new session.
+  /// `term`.
   virtual void stamp(Bytes& command, Term term) = 0;
   /// Call it for everything that enters the log.
   virtual void on_write(const PersistBatch& batch) = 0;

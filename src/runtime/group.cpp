@@ -9,6 +9,7 @@
 #include "driver/recovery.hpp"
 #include "runtime/driver_options.hpp"
 #include "runtime/snapshot_room.hpp"
+#include "sessions/encoding.hpp"
 
 namespace raftkit::runtime {
 
@@ -94,6 +95,10 @@ Result<std::shared_ptr<Group>> Group::create(const std::shared_ptr<Engine>& engi
   options.self.settings.has_sessions = parts.has_sessions;
   if (!options.seed) options.seed = engine->draw_number();
   auto given = driver_options(options, parts.kind, engine->draw_number());
+  // A state machine may have sessions without showing their clock, so every leader does this.
+  given.complete_command = [random = base::Random(engine->draw_number())](Bytes& command) mutable {
+    sessions::complete_opening(command, random);
+  };
   given.newest_version = parts.versions.newest;
   given.digest_version = parts.digest_version;
   given.max_repairs = engine->options().health.max_repairs;
@@ -127,8 +132,7 @@ Group::Group(std::shared_ptr<Engine> engine, GroupId id, NodeOptions& options, G
       transfers_(*this,
                  parts.kind == StateMachineKind::on_disk &&
                      (!parts.may_unpack || !takes_files_over(parts.state_machine))),
-      clock_(parts.clock ? std::make_unique<GroupClock>(parts.clock, engine_->draw_number())
-                         : nullptr),
+      clock_(parts.clock ? std::make_unique<GroupClock>(parts.clock) : nullptr),
       gate_(parts.has_parallel_queries ? std::make_shared<QueryThreads::Gate>() : nullptr),
       requests_(*this, take_request_options(options)),
       first_wait_(options.shorten_first_wait && !options.lease_reads ? std::make_unique<FirstWait>()

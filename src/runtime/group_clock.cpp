@@ -4,7 +4,6 @@
 #include <mutex>
 #include <utility>
 
-#include "driver/peers/era.hpp"
 #include "sessions/encoding.hpp"
 
 namespace raftkit::runtime {
@@ -28,8 +27,7 @@ Result<void> GroupClock::claim(ClusterClock& clock, ClusterId cluster, GroupId g
   return {};
 }
 
-GroupClock::GroupClock(std::shared_ptr<ClusterClock> clock, std::uint64_t seed)
-    : clock_(std::move(clock)), random_(seed) {
+GroupClock::GroupClock(std::shared_ptr<ClusterClock> clock) : clock_(std::move(clock)) {
   const std::lock_guard lock(clock_->mutex_);
   ++clock_->replicas_;
 }
@@ -65,7 +63,6 @@ void GroupClock::stamp(Bytes& command, Term term) {
   std::uint64_t now = clock_->now();
   if (const std::uint64_t latest = horizon(); now > latest) clock_->set(now = latest);
   if (*given != now) command = sessions::with_stamp(command, now);
-  if (driver::is_renewed(term)) sessions::maybe_draw_id(command, random_);
   stamped_in_ = term;
   terms_.clear();  // No other replica has this command yet.
 }

@@ -8,7 +8,6 @@
 
 #include "raftkit/sessions.hpp"
 
-#include "base/random.hpp"
 #include "driver/timekeeper.hpp"
 
 namespace raftkit::runtime {
@@ -21,7 +20,7 @@ class GroupClock final : public driver::Timekeeper {
   /// Errors: invalid_argument, if the clock has the time of another group.
   [[nodiscard]] static Result<void> claim(ClusterClock& clock, ClusterId cluster, GroupId group);
 
-  GroupClock(std::shared_ptr<ClusterClock> clock, std::uint64_t seed);
+  explicit GroupClock(std::shared_ptr<ClusterClock> clock);
   GroupClock(const GroupClock&) = delete;
   GroupClock(GroupClock&&) = delete;
   GroupClock& operator=(const GroupClock&) = delete;
@@ -54,7 +53,6 @@ class GroupClock final : public driver::Timekeeper {
   void follow_log(const PersistBatch& batch);
 
   std::shared_ptr<ClusterClock> clock_;
-  base::Random random_;      // for the IDs of sessions
   Index anchor_;             // No later entry of the log has a stamp.
   std::vector<Term> terms_;  // The leaders of these terms have had the entry at `anchor_`.
   EntryId last_;

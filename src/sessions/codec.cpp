@@ -221,7 +221,7 @@ Result<void> SessionOptions::validate() const {
           bounds("max_answer_bytes", max_answer_bytes, std::uint64_t{0}, std::uint64_t{64} << 20);
       !fits)
     return fits;
-  return bounds("max_sessions", max_sessions, 1U, 100'000U);
+  return bounds("max_sessions", max_sessions, 1U, sessions::kMostSessions);
 }
 
 Result<Bytes> encode_session_request(const SessionRequest& request, std::uint64_t cluster_time) {
@@ -386,12 +386,15 @@ Bytes with_stamp(const Bytes& request, std::uint64_t cluster_time) {
       {bytes.substr(0, Stamp::kOffset), time.bytes(), bytes.substr(find_stamp(bytes).value().end)});
 }
 
-void maybe_draw_id(Bytes& request, base::Random& random) {
-  if (request.view()[kPreambleBytes + 1] != static_cast<char>(Kind::open)) return;
+void complete_opening(Bytes& request, base::Random& random) {
+  if (!find_stamp(request.view()) ||
+      request.view()[kPreambleBytes + 1] != static_cast<char>(Kind::open))
+    return;
   auto stamped = decode_session_request(request);
   auto* const open = stamped ? std::get_if<OpenSession>(&stamped->request) : nullptr;
   if (open == nullptr) return;
   open->id = SessionId{kFirstDrawnId + random.next() % kFirstDrawnId};
+  open->options.max_sessions = kMostSessions;
   request = encode_session_request(*open, stamped->cluster_time).value();
 }
 

@@ -16,6 +16,8 @@ namespace raftkit::sessions {
 /// That a session may be granted.
 inline constexpr std::chrono::milliseconds kLongestTimeout = std::chrono::hours(24 * 30);
 
+inline constexpr std::uint32_t kMostSessions = 100'000;
+
 /// A drawn ID lies from here to twice this, so that clients can keep it in a double.
 inline constexpr std::uint64_t kFirstDrawnId = std::uint64_t{1} << 52;
 [[nodiscard]] constexpr bool is_drawn(SessionId id) {
@@ -52,8 +54,9 @@ struct OptionFields {
 [[nodiscard]] std::optional<std::uint64_t> stamp_of(const Bytes& payload);
 /// Returns the request with another cluster time. It must have a stamp_of().
 [[nodiscard]] Bytes with_stamp(const Bytes& request, std::uint64_t cluster_time);
-/// Gives the session a random ID if `request` opens one. It must have a stamp_of().
-void maybe_draw_id(Bytes& request, base::Random& random);
+/// If `request` opens a session, gives that a random ID, and the limit kMostSessions. Otherwise one
+/// caller's lower limit would evict the sessions of all others.
+void complete_opening(Bytes& request, base::Random& random);
 
 [[nodiscard]] Bytes concatenate(std::initializer_list<std::string_view> parts);
 

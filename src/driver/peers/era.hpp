@@ -20,17 +20,12 @@ inline constexpr unsigned kEraShift = 32;
   return Term{(era_of(term) + 1) << kEraShift};
 }
 
-/// A history with sessions is *renewed* if a restore or a recovery has begun it. Its leaders draw
-/// the IDs of sessions, because old clients may hold any log index as theirs. The mark is a bit of
-/// the term, so that each leader knows it before it has applied anything.
+/// A history with sessions is *renewed* if a restore or a recovery has begun it. Only in such a
+/// term does a leader of 0.8.0 draw the IDs of sessions.
 inline constexpr std::uint64_t kRenewedBit = std::uint64_t{1} << (kEraShift - 1);
 
 [[nodiscard]] constexpr Term renewed(Term term) {
   return Term{term.value | kRenewedBit};
-}
-
-[[nodiscard]] constexpr bool is_renewed(Term term) {
-  return renewed(term) == term;
 }
 
 }  // namespace raftkit::driver

@@ -97,10 +97,6 @@ void choose_workload(base::Random& random,
   settings.has_sessions = !options.command && chance(random, 75);
   SessionOptions& session = settings.session;
   session.timeout = seconds(chance(random, 50) ? 60 : 1 + random.below(10));
-  // If all clients have sessions, fewer would leave them little to do but evict each other.
-  if (chance(random, 25))
-    session.max_sessions =
-        std::max(2U, options.sessions ? static_cast<std::uint32_t>(options.clients) : 0);
   if (chance(random, 25)) session.max_unanswered = 2;
   if (chance(random, 25)) session.max_answer_bytes = 30;
 }

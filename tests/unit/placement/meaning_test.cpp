@@ -144,7 +144,6 @@ TEST_CASE("A recovery expires the sessions that it has lost, and keeps the other
     std::vector<SessionId> own(5);
     std::ranges::generate(own, open);
 
-    CHECK((own.front().value < 100) == (history == 0));
     for (const SessionId each : lost)
       CHECK(send(each, 1) == Errc::session_expired);
     CHECK_FALSE(send(kept, 1));
@@ -156,6 +155,24 @@ TEST_CASE("A recovery expires the sessions that it has lost, and keeps the other
     lost.insert(lost.end(), own.begin(), own.end());
     host.stop();
   }
+}
+
+TEST_CASE("A session belongs to its group, and no opening of another caller ends it") {
+  VirtualCluster cluster(1, 2);
+  cluster.found("");
+  VirtualHost& host = cluster[0];
+  const auto open = [&](GroupId group) {
+    return SessionId{must(host.forward(group, OpenSession{{.max_sessions = 1}})).index.value};
+  };
+  const auto send = [&](GroupId group, SessionId id) {
+    return error_of(host.forward(group, SessionCommand{id, 1, 1, Bytes::copy_of("a")}));
+  };
+  const SessionId first = open(GroupId{0});
+  for (const GroupId group : {GroupId{1}, GroupId{0}})
+    open(group);
+
+  CHECK(send(GroupId{1}, first) == Errc::session_expired);
+  CHECK_FALSE(send(GroupId{0}, first));
 }
 
 TEST_CASE("Replicas avoid each other's machine, unless there is only one") {

@@ -29,7 +29,7 @@ struct Keeper {
 
   std::uint64_t local = 0;
   std::shared_ptr<ClusterClock> shown = std::make_shared<ClusterClock>([this] { return local; });
-  runtime::GroupClock clock{shown, 1};
+  runtime::GroupClock clock{shown};
 };
 
 }  // namespace
@@ -47,7 +47,7 @@ TEST_CASE("A stamp sets a faster follower back, unless replicas share its clock"
           "[sessions][T1]") {
   Keeper follower;
   const bool is_shared = GENERATE(false, true);
-  const auto other = is_shared ? std::make_unique<runtime::GroupClock>(follower.shown, 2) : nullptr;
+  const auto other = is_shared ? std::make_unique<runtime::GroupClock>(follower.shown) : nullptr;
   follower.append(at(2, 5), stamped(1'000));
   follower.local += 1'100;
 
@@ -63,7 +63,7 @@ TEST_CASE("A clock belongs to one group, and to one cluster while a replica uses
   CHECK_FALSE(runtime::GroupClock::claim(*clock, ClusterId{1}, GroupId{2}));
   CHECK(runtime::GroupClock::claim(*clock, ClusterId{2}, GroupId{1}));
 
-  const runtime::GroupClock replica(clock, 1);
+  const runtime::GroupClock replica(clock);
 
   CHECK(runtime::GroupClock::claim(*clock, ClusterId{2}, GroupId{1}));
   CHECK_FALSE(runtime::GroupClock::claim(*clock, ClusterId{1}, GroupId{1}));

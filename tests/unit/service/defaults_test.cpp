@@ -59,6 +59,16 @@ TEST_CASE("Sessions are added by a restore, and neither added nor removed by a r
   CHECK_THAT(message_of(Service::start(options)), Catch::Contains("written with sessions"));
 }
 
+TEST_CASE("Sessions without a clock get drawn IDs too") {
+  Services cluster(1);
+  cluster.machine = hidden_sessions;
+
+  const auto opened =
+      must(cluster.start(0).propose(must(encode_session_request(OpenSession{}, 0))));
+
+  CHECK(must(decode_session_answer(opened.result)).index.value >= std::uint64_t{1} << 52U);
+}
+
 TEST_CASE("A command that hidden sessions skip is an error, and the program may then show them") {
   Services cluster(1);
   const StateMachineFactory shown = std::exchange(cluster.machine, hidden_sessions);
