@@ -8,7 +8,6 @@
 //   /backup DIRECTORY   saves all groups, for --initial-backup
 #include <iostream>
 
-#include "raftkit/crc32c.hpp"
 #include "raftkit/service.hpp"
 
 #include "word_counts.hpp"
@@ -19,19 +18,14 @@ using Answer = raftkit::Result<std::string>;
 
 constexpr std::uint64_t kGroups = 16;
 
-/// The hash must be the same on all hosts and in all releases, which std::hash is not.
-raftkit::GroupId group_of(std::string_view word) {
-  return raftkit::GroupId{raftkit::crc32c(std::as_bytes(std::span(word))) % kGroups};
-}
-
 Answer count(const raftkit::Service& host, std::string_view word) {
-  const auto counted = host.replica(group_of(word)).propose(raftkit::Bytes::copy_of(word));
+  const auto counted = host.replica(*host.group_of(word)).propose(raftkit::Bytes::copy_of(word));
   if (!counted) return counted.error();
   return std::string(counted->result.view());
 }
 
 Answer look_up(const raftkit::Service& host, std::string_view word) {
-  const auto found = host.replica(group_of(word)).query(raftkit::Bytes::copy_of(word));
+  const auto found = host.replica(*host.group_of(word)).query(raftkit::Bytes::copy_of(word));
   if (!found) return found.error();
   return std::string(found->view());
 }

@@ -23,9 +23,9 @@ class OptionTable;
 /// leaders, replaces dead hosts, and lets any host serve any group. Give all hosts the same values,
 /// except for `zone`, `machine` and `max_disk_use`.
 struct PlacementOptions {
-  /// The number of groups of a new cluster, at most 100,000. Programs map their keys by it, so a
-  /// host with another number serves no call, unless Service::add_groups() or remove_groups() has
-  /// prepared the change.
+  /// The number of groups of a new cluster, at most 100,000. Service::group_of() maps keys by it,
+  /// so it is fixed for the cluster's life. A host with another number serves no call, unless that
+  /// is 0.
   std::uint64_t groups = 0;
   /// The number of replicas of each group, from 1 to 9. Groups have fewer while there are too few
   /// hosts. Lowering it removes replicas once all hosts have the new value.

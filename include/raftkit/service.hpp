@@ -802,8 +802,20 @@ class Service : public Replica {
   /// PlacementOptions, the error is not_supported.
   [[nodiscard]] Result<ClusterStatus> cluster_status() const;
 
-  /// Has the cluster create those of `groups` that it lacks. It blocks until they are in the list
-  /// of hosts. Other hosts learn of them within an election timeout.
+  /// Returns the group of a key, which is `first_group + crc32c(key) % groups` on all hosts and for
+  /// the cluster's life. It does not wait.
+  ///
+  ///     const auto group = service.group_of("apple");
+  ///     if (group) return service.replica(*group).query(Bytes::copy_of("apple"));
+  ///
+  /// Errors:
+  /// - invalid_option: PlacementOptions::groups is 0, and this host knows no range of its cluster.
+  /// - not_supported: The Service has no PlacementOptions.
+  [[nodiscard]] Result<GroupId> group_of(std::string_view key) const;
+
+  /// Has the cluster create those of `groups` that it lacks. group_of() gives them no keys. It
+  /// blocks until they are in the list of hosts. Other hosts learn of them within an election
+  /// timeout.
   ///
   ///     const auto added = service.add_groups({GroupId{64}, GroupId{65}});
   ///     if (!added) std::cerr << added.error().message() << '\n';

@@ -76,28 +76,21 @@ void HostList::apply(const ListChange& change) {
 
 std::string HostList::objection_to(const GroupRange& given,
                                    std::optional<GroupRange> earlier) const {
-  if (range) earlier = range;
-  const auto objection = [&](GroupId group, const char* fact, const char* remedy) {
-    return "the options have groups = " + std::to_string(given.count) +
-           " and first_group = " + std::to_string(given.first.value) + ", but group " +
-           std::to_string(group.value) + fact +
-           ", so the program would look for keys in the wrong groups. Start it with " +
-           (earlier ? "groups = " + std::to_string(earlier->count) +
-                          " and first_group = " + std::to_string(earlier->first.value)
-                    : "its earlier values") +
-           remedy;
+  if (fixed_range()) earlier = range;
+  const auto text_of = [](const GroupRange& each) {
+    return "groups = " + std::to_string(each.count) +
+           " and first_group = " + std::to_string(each.first.value);
   };
+  if (given.count == 0) return {};
+  if (earlier && earlier->count > 0 && *earlier != given) {
+    return "the options have " + text_of(given) +
+           ", so the program would look for keys in the wrong groups. Start it with " +
+           text_of(*earlier) + ", which are fixed for the cluster's life";
+  }
   for (GroupId group = given.first; given.contains(group); ++group.value) {
     if (!knows(group))
-      return objection(group,
-                       " does not exist",
-                       ", and add groups with add_groups() or `raftkit-ctl add-group` before you "
-                       "raise the number");
-  }
-  for (const auto& [group, listed] : groups) {
-    if (given.count > 0 && earlier && earlier->contains(group) && !given.contains(group) &&
-        listed.stage != Stage::removed)
-      return objection(group, " is left out", ", and remove groups before you lower the number");
+      return "the options have " + text_of(given) + ", but group " + std::to_string(group.value) +
+             " does not exist. Start the program with its earlier values";
   }
   return {};
 }

@@ -136,10 +136,13 @@ struct HostList {
   std::map<NodeId, Member> former_founders = {};
   std::uint64_t origin = 0;  ///< the cluster's random ID; 0 until all hosts run 0.7.0 or later
   std::uint64_t barred_level = 0;  ///< the first level above the one that is held; 0 without a hold
-  std::optional<GroupRange> range = {};  ///< the last one that all hosts have had
+  std::optional<GroupRange> range = {};  ///< the first one with groups that all hosts have had
   ServiceMark service = {};
 
   void apply(const ListChange& change);
+  [[nodiscard]] std::optional<GroupRange> fixed_range() const {
+    return range && range->count > 0 ? range : std::nullopt;
+  }
   /// Returns why a program with this range would look for keys in the wrong groups, or an empty
   /// text. `earlier` stands in while the list has no range.
   [[nodiscard]] std::string objection_to(const GroupRange& given,

@@ -251,13 +251,13 @@ void Planner::begin() {
   }
 }
 
-/// Until a deployment has reached all hosts, those with the earlier range may still restart.
+/// A cluster of 0.7.0, or one that began without groups, has no range yet.
 void Planner::review_range() {
   const auto agrees = [this](NodeId host) {
     const auto& report = survey_.hosts.at(host).report;
     return report && report->range && (report->range == rules_.range || report->range->count == 0);
   };
-  if (list_.range != rules_.range && std::ranges::all_of(active_, agrees) &&
+  if (!list_.fixed_range() && list_.range != rules_.range && std::ranges::all_of(active_, agrees) &&
       list_.objection_to(rules_.range).empty())
     plan_.change.range = rules_.range;
 }

@@ -1,6 +1,8 @@
 // The calls of Service and Replica that go through the placement.
 #include <algorithm>
 
+#include "raftkit/crc32c.hpp"
+
 #include "placement/cluster_backup.hpp"
 #include "placement/placement.hpp"
 #include "service/service_calls.hpp"
@@ -180,6 +182,18 @@ void Replica::start_locate(detail::Answer<std::vector<Member>> answer) const {
 Result<ClusterStatus> Service::cluster_status() const {
   if (const placement::Placement* cluster = service_->cluster()) return cluster->status();
   return not_placed();
+}
+
+/// A host whose options have another range than the cluster serves no call.
+Result<GroupId> Service::group_of(std::string_view key) const {
+  const placement::Placement* cluster = service_->cluster();
+  if (cluster == nullptr) return not_placed();
+  const PlacementOptions& own = cluster->options();
+  const auto range = own.groups > 0 ? placement::GroupRange{own.first_group, own.groups}
+                                    : cluster->list()->fixed_range();
+  if (!range)
+    return Error(Errc::invalid_option, "group_of() needs PlacementOptions::groups, which is 0");
+  return GroupId{range->first.value + crc32c(std::as_bytes(std::span(key))) % range->count};
 }
 
 Result<void> Service::add_groups(const std::vector<GroupId>& groups, const CallLimits& limits) {

@@ -54,7 +54,11 @@ case $4 in
     build "$5"
     ctest --test-dir build --output-on-failure
     ;;
-  ledger | metastore | respkv | workq | seats | catalog) "$5/run.sh" "$PWD/installed" "$PWD/build" ;;
+  catalog) # with the changelog's upgrade step: the number of groups in the options stays
+    cp -r "$5" catalog && chmod -R u+w catalog && sed -i 's/^roll(1, 16)$/roll(1, 8)/' catalog/scenario.py
+    catalog/run.sh "$PWD/installed" "$PWD/build"
+    ;;
+  ledger | metastore | respkv | workq | seats) "$5/run.sh" "$PWD/installed" "$PWD/build" ;;
   *) echo "released.sh: unknown program '$4'" >&2 && exit 2 ;;
 esac
 rm -r "$PWD"

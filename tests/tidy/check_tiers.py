@@ -12,7 +12,7 @@ from collections.abc import Iterator
 
 FIRST_CALLS = {
     "service.hpp": ["start", "run_until_signal", "replica", "propose", "query", "watch", "read", "status", "locate",
-                    "add_groups", "remove_groups", "pause_placement", "hold_level"],
+                    "group_of", "add_groups", "remove_groups", "pause_placement", "hold_level"],
     "state_machine.hpp": ["apply", "capture", "restore", "answer_query", "next_timed_command", "command_versions"],
     "launch_options.hpp": ["start_program", "report"],
     "sessions.hpp": ["create"],

@@ -243,6 +243,9 @@ TEST_CASE("A backup lacks the removed groups, and a stale one needs no quorum of
   Service& host = cluster.add(0);
   count_to(host, 1);
   must(host.add_groups({GroupId{99}}));
+  // This is the published check value of CRC-32C.
+  CHECK(must(host.group_of("123456789")).value ==
+        host.cluster_status()->groups.front().value + 0xe3069283 % kGroups);
   CHECK(ask(host.replica(GroupId{99}), "a") == "1");
   must(host.remove_groups({gone}));
   must(host.erase_replica(kHostListGroup));

@@ -39,7 +39,7 @@ TEST_CASE("A host with another number of groups serves nothing, and changes noth
   if (GENERATE(false, true)) cluster[2].accepted_range.reset();
 
   require_refusal(restart(cluster, 2, is_higher ? 2 * kGroups : kGroups - 1),
-                  is_higher ? "group 4 does not exist" : "group 3 is left out");
+                  "Start it with groups = 4");
 
   CHECK(cluster[2].manager().find(kHostListGroup) != nullptr);
   count_to(cluster[0], 2);
@@ -55,40 +55,32 @@ TEST_CASE("A new host with fewer groups serves nothing") {
   require_refusal(cluster[3].start(), "Start it with groups = 4");
 }
 
-TEST_CASE("A deployment with more groups can be rolled back until it has reached all hosts") {
+TEST_CASE("Added and removed groups do not change the range") {
   VirtualCluster cluster(3, kGroups);
   cluster.found();
-  require_refusal(restart(cluster, 0, kGroups + 1), "add_groups()");
-
   must(cluster[0].change({.added = {{GroupId{kGroups}, {}}}}));
-
   CHECK(cluster[0].ask(GroupId{kGroups}) == "1");
-  cluster.settle();
-  count_to(restart(cluster, 0, kGroups), 2);
-  for (int each = 0; each < 3; ++each)
-    count_to(restart(cluster, static_cast<std::size_t>(each), kGroups + 1), 3 + each);
+
+  for (std::size_t each = 0; each < 3; ++each)
+    require_refusal(restart(cluster, each, kGroups + 1), "fixed for the cluster's life");
   cluster.pass(seconds(10));
-  require_refusal(restart(cluster, 1, kGroups), "group 4 is left out");
-  must(cluster[0].change({.removed = {GroupId{kGroups}}}));
-  cluster.pass(seconds(5));
-  count_to(cluster[1], 6);
+  count_to(restart(cluster, 0, kGroups), 2);
+
+  must(cluster[0].change({.removed = {GroupId{kGroups - 1}}}));
+  require_refusal(restart(cluster, 1, kGroups - 1), "Start it with groups = 4");
 }
 
-TEST_CASE("The last host of a deployment may still restart with the earlier number of groups") {
-  VirtualCluster cluster(3, kGroups);
+TEST_CASE("A cluster without a range takes the first one on which all hosts agree") {
+  VirtualCluster cluster(3, 0);
   cluster.found();
-  must(cluster[0].change({.added = {{GroupId{kGroups}, {}}}}));
-  cluster.settle();
-  count_to(restart(cluster, 0, kGroups + 1), 2);
-  count_to(restart(cluster, 1, kGroups + 1), 3);
-  cluster[2].stop();
-  cluster.pass(seconds(10));
-  cluster.placement.value().groups = kGroups;
-  count_to(cluster[2].start(), 4);
+  must(cluster[0].change({.added = {{GroupId{0}, {}}, {GroupId{1}, {}}}}));
+  require_refusal(restart(cluster, 0, 3), "group 2 does not exist");
 
-  cluster.pass(seconds(10));
+  for (std::size_t each = 0; each < 3; ++each)
+    restart(cluster, each, 2);
+  cluster.await([&] { return cluster[0].placement().list()->fixed_range().has_value(); });
 
-  count_to(cluster[2], 5);
+  require_refusal(restart(cluster, 1, 1), "Start it with groups = 2");
 }
 
 TEST_CASE("Without any list of hosts, a host serves only with the range that it has had") {
