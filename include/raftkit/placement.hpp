@@ -108,6 +108,8 @@ struct ClusterStatus {
   bool is_paused = false;
   /// The groups that were removed, in ascending order. Their IDs cannot be used again.
   std::vector<GroupId> removed_groups = {};
+  /// The level to which all groups rise, and at which new ones begin; see CommandVersions.
+  std::uint32_t level = 0;
 };
 
 }  // namespace raftkit

@@ -892,7 +892,8 @@ class Service : public Replica {
   [[nodiscard]] Member self() const;
 
   /// Keeps Membership::level from rising above `level`, or ends that hold, as Node::hold_level() or
-  /// Host::hold_level() does.
+  /// Host::hold_level() does. A level never falls, so 0 keeps it where it is. A placed cluster
+  /// stores the hold for all its hosts. The call does not wait for that.
   ///
   ///     service.hold_level(1);             // the level does not rise above 1
   ///     service.hold_level(std::nullopt);  // ends this hold

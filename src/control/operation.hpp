@@ -84,6 +84,8 @@ class Operation {
   [[nodiscard]] Outcome snapshot();
   [[nodiscard]] Outcome hold_level();
   [[nodiscard]] Outcome hold_in_cluster(std::uint32_t level);
+  /// Names the level that a hold keeps, which is the present one if that is higher.
+  [[nodiscard]] std::string held_at(std::uint32_t held) const;
   [[nodiscard]] Result<void> check_level(std::uint32_t held) const;
   [[nodiscard]] Outcome release_level();
   [[nodiscard]] Outcome back_up();

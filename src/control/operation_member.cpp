@@ -32,7 +32,7 @@ Operation::Outcome Operation::snapshot() {
 }
 
 Operation::Outcome Operation::hold_level() {
-  const auto given = parse_number<std::uint64_t>(word(1));
+  const auto given = request_.words.size() > 1 ? parse_number<std::uint64_t>(word(1)) : 0;
   if (!given || *given > std::numeric_limits<std::uint32_t>::max())
     return Error(Errc::invalid_argument,
                  word(1) + " is not a level: give a number, as `raftkit-ctl groups` shows it");
@@ -45,13 +45,13 @@ Operation::Outcome Operation::hold_level() {
   is_for_all ? target_.host->hold_level(level) : node_->hold_level(level);
   return done(
       look_again() ? check_level(level) : Errc::stopped,
-      view_.name_of(view_.self) + " holds the level at " + word(1) + " until it stops." +
+      view_.name_of(view_.self) + " holds the level " + held_at(level) + " until it stops." +
           (is_for_all ? " The hold covers only this host's groups, so run this on every host."
                       : ""));
 }
 
 Operation::Outcome Operation::hold_in_cluster(std::uint32_t level) {
-  if (auto listed = change_list({.barred_level = std::uint64_t{level} + 1}); !listed)
+  if (auto listed = change_list(placement::ListChange::holding(level)); !listed)
     return std::move(listed).error();
   const auto lacks_hold = [level](const auto& each) {
     const auto held = each.second.details.held_level;
@@ -61,11 +61,21 @@ Operation::Outcome Operation::hold_in_cluster(std::uint32_t level) {
     tool_.progress("the hosts are learning of the hold");
     if (!look_again()) return Errc::stopped;
   } while (view_.list->held_level() == level && std::ranges::any_of(view_.hosts, lacks_hold));
-  return done(check_level(level),
-              "The cluster holds the level at " + word(1) + " until `raftkit-ctl release-level`.");
+  return done(
+      check_level(level),
+      "The cluster holds the level " + held_at(level) + " until `raftkit-ctl release-level`.");
+}
+
+std::string Operation::held_at(std::uint32_t held) const {
+  for (const auto& [id, seen] : view_.groups) {
+    if (id != kHostListGroup && request_.group.value_or(id) == id)
+      held = std::max(held, seen.newest.level);
+  }
+  return "at " + std::to_string(held);
 }
 
 Result<void> Operation::check_level(std::uint32_t held) const {
+  if (held == 0) return {};
   for (const auto& [id, seen] : view_.groups) {
     if (id == kHostListGroup || request_.group.value_or(id) != id || seen.newest.level <= held)
       continue;
@@ -89,7 +99,7 @@ Operation::Outcome Operation::release_level() {
     return done({}, view_.name_of(view_.self) + " lets the level rise.");
   if (request_.group)
     return Error(Errc::invalid_argument, "the whole cluster holds the level: leave --group out");
-  return done(change_list({.barred_level = 0}), "The cluster lets the level rise.");
+  return done(change_list(placement::ListChange::holding({})), "The cluster lets the level rise.");
 }
 
 /// The callback keeps the tool's disk alive, because a backup's thread may outlast this operation.

@@ -130,7 +130,7 @@ inline constexpr auto kVerbs = std::to_array<Verb>({
     {Scope::member, "backup", "PATH", "Save a group to a file, or all to a directory."},
     {Scope::member, "repair", "[SOURCE]", "Replace this member's state with another member's."},
     {Scope::member, "recover", "", "Make this member the only one after a lost quorum."},
-    {Scope::member, "hold-level", "LEVEL", "Keep the level from rising, to allow a rollback."},
+    {Scope::member, "hold-level", "[LEVEL]", "Keep the level from rising, to allow a rollback."},
     {Scope::member, "release-level", "", "Let the level rise again."},
     {Scope::member, "restart", "", "Start a host's replica that has failed."},
     {Scope::member, "erase", "", "Delete a host's replica."},

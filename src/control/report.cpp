@@ -79,7 +79,7 @@ void add_replica(HostReport& report, runtime::Group& group, const placement::Pla
           : std::max<std::uint64_t>(1, seconds_in(group.engine(), distances.ticks_behind()));
   report.has_failed = status.failure.has_value();
   if (group.id() != kHostListGroup && !report.details.held_level)
-    report.details.held_level = group.replica().driver().options().lowest_hold();
+    report.details.held_level = group.replica().driver().options().held_level;
   for (const Member& each : status.membership->members) {
     if (Member& known = report.hosts[each.host_id()]; known.name.empty())
       known = {each.host_id(), each.name, each.peer_urls};

@@ -133,7 +133,9 @@ std::string summary_of(const ClusterView& view) {
       view.has_hosts ? counted(view.hosts.size(), "host") + " and " +
                            counted(view.groups.size() - view.groups.count(kHostListGroup), "group")
                      : counted(members_table(view, {}).rows.size(), "member");
-  if (view.problems.empty()) return "All is well with " + size + ".";
+  const std::uint32_t level = view.placement ? view.placement->level : 0;
+  const std::string at_level = level == 0 ? "" : format_text(" The level is {}.", level);
+  if (view.problems.empty()) return "All is well with " + size + "." + at_level;
   const auto down = std::ranges::count_if(view.groups, [&view](const auto& each) {
     return each.first != kHostListGroup &&
            (each.second.leader == NodeId{0} || !view.has_quorum(each.second));
@@ -141,7 +143,7 @@ std::string summary_of(const ClusterView& view) {
   const std::string harm =
       view.has_hosts ? format_text(" Groups that serve no call: {}.", down) : " It serves no call.";
   return "The cluster of " + size + " has " + counted(view.problems.size(), "problem") + "." +
-         (down == 0 ? "" : harm);
+         (down == 0 ? "" : harm) + at_level;
 }
 
 transport::JsonOutput json_of(const Cell& cell) {

@@ -8,6 +8,17 @@
 
 namespace raftkit::placement {
 
+namespace {
+
+/// A replica that has not started yet may be one of an older release.
+std::uint32_t max_level_of(runtime::Group* group) {
+  if (group == nullptr) return 0;
+  const driver::DriverOptions& options = group->replica().driver().options();
+  return std::min(options.newest_version, options.held_level.value_or(options.newest_version));
+}
+
+}  // namespace
+
 // --- orders
 
 void Agent::carry_out(const Order& order) {
@@ -47,6 +58,7 @@ void Agent::found(const Order& order) {
   if (listed == site_.list().groups.end() || listed->second.founders.empty()) return;
   const auto done = begin(order);
   ReplicaOptions options{listed->second.founders};
+  options.level = listed->second.level;
   if (listed->second.is_from_backup) {
     if (!site_.setup().backup.contains(order.group)) return done(Errc::not_found);
     options.seed = site_.setup().backup.at(order.group);
@@ -113,6 +125,8 @@ HostReport Agent::make_report() {
                     site_.failed_replicas() <= std::max<std::size_t>(1, report.stored.size() / 2);
   for (const GroupId id : report.stored) {
     const auto group = site_.running(id);
+    if (id != kHostListGroup)
+      report.max_level = std::max(report.max_level.value_or(0), max_level_of(group.get()));
     hub::HostedReplica* replica = group == nullptr ? nullptr : group->replica().hosted();
     if (replica == nullptr) continue;
     const driver::Driver& own = replica->driver();
@@ -134,6 +148,7 @@ LedGroup Agent::describe(hub::HostedReplica& leader, HostReport& report) const {
   const driver::Driver& own = leader.driver();
   const Membership& members = *own.membership();
   LedGroup led{own.term(), own.members_since(), members.is_joint(), {}, history_of(own)};
+  led.level = members.level;
   if (const auto failed = move_errors_.find(leader.group()); failed != move_errors_.end())
     led.move_error = failed->second;
   for (const Member& member : members.members) {

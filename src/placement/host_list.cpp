@@ -22,7 +22,8 @@ void change_hosts(HostList& list, const ListChange& change) {
            own.is_retired,
            own.is_dead,
            given.is_founder,
-           given.kernel};
+           given.kernel,
+           given.knows_level};
     std::erase_if(list.former_founders, [&](const auto& each) {
       return each.first == given.member.id || each.second.peer_urls == given.member.peer_urls;
     });
@@ -69,6 +70,7 @@ void HostList::apply(const ListChange& change) {
   barred_level = change.barred_level.value_or(barred_level);
   service = change.service.value_or(service);
   if (change.range) range = change.range;
+  level = std::max(level, change.level);
   is_paused = change.paused.value_or(is_paused);
   is_begun = change.begun.value_or(is_begun);
   most_replicas = std::max(most_replicas, change.most_replicas.value_or(0));

@@ -20,8 +20,9 @@ struct ListedHost {
   std::string machine = {};
   bool is_retired = false;
   bool is_dead = false;
-  bool is_founder = false;  ///< On an empty directory, it would found a cluster without asking.
-  std::string kernel = {};  ///< as in Setup
+  bool is_founder = false;   ///< On an empty directory, it would found a cluster without asking.
+  std::string kernel = {};   ///< as in Setup
+  bool knows_level = false;  ///< It runs 0.9.0 or later, and so follows HostList::level.
 
   static auto fields(auto& self) {
     return std::tie(self.member,
@@ -30,7 +31,8 @@ struct ListedHost {
                     self.is_retired,
                     self.is_dead,
                     self.is_founder,
-                    self.kernel);
+                    self.kernel,
+                    self.knows_level);
   }
 };
 
@@ -59,9 +61,11 @@ struct ListedGroup {
   std::vector<NodeId> hosts = {};       ///< of its voters, as last seen
   std::vector<Member> founders = {};    ///< until each has run or was replaced
   std::optional<History> history = {};  ///< since it was recovered or restored
+  std::uint32_t level = 0;              ///< at which the founders begin
 
   static auto fields(auto& self) {
-    return std::tie(self.stage, self.is_from_backup, self.hosts, self.founders, self.history);
+    return std::tie(
+        self.stage, self.is_from_backup, self.hosts, self.founders, self.history, self.level);
   }
   friend bool operator==(const ListedGroup&, const ListedGroup&) = default;
 };
@@ -104,6 +108,12 @@ struct ListChange {
   std::optional<std::uint64_t> barred_level = {};
   std::optional<GroupRange> range = {};
   std::optional<ServiceMark> service = {};
+  std::optional<std::uint32_t> level = {};
+
+  /// Returns the change that holds the level, or that releases it.
+  [[nodiscard]] static ListChange holding(std::optional<std::uint32_t> held) {
+    return {.barred_level = held ? std::uint64_t{*held} + 1 : 0};
+  }
 
   static auto fields(auto& self) {
     return std::tie(self.described,
@@ -119,7 +129,8 @@ struct ListChange {
                     self.removed,
                     self.barred_level,
                     self.range,
-                    self.service);
+                    self.service,
+                    self.level);
   }
 };
 
@@ -138,6 +149,8 @@ struct HostList {
   std::uint64_t barred_level = 0;  ///< the first level above the one that is held; 0 without a hold
   std::optional<GroupRange> range = {};  ///< the first one with groups that all hosts have had
   ServiceMark service = {};
+  /// No group rises above it. It never falls, and is empty until a coordinator has seen a replica.
+  std::optional<std::uint32_t> level = {};
 
   void apply(const ListChange& change);
   [[nodiscard]] std::optional<GroupRange> fixed_range() const {
@@ -166,7 +179,8 @@ struct HostList {
                     self.origin,
                     self.barred_level,
                     self.range,
-                    self.service);
+                    self.service,
+                    self.level);
   }
 };
 using HostListPtr = std::shared_ptr<const HostList>;

@@ -67,10 +67,16 @@ struct LedGroup {
   std::vector<SeenMember> members = {};
   std::optional<History> history = {};
   Errc move_error = {};  ///< of the last attempt, until a step succeeds
+  std::uint32_t level = 0;
 
   static auto fields(auto& self) {
-    return std::tie(
-        self.term, self.members_since, self.is_joint, self.members, self.history, self.move_error);
+    return std::tie(self.term,
+                    self.members_since,
+                    self.is_joint,
+                    self.members,
+                    self.history,
+                    self.move_error,
+                    self.level);
   }
 };
 
@@ -104,6 +110,8 @@ struct HostReport {
   std::optional<GroupRange> range = {};
   ServiceMark service = {};       ///< as Setup::proven
   std::uint64_t given_token = 0;  ///< as Setup::given_token; 0 from raftkit 0.8.0
+  /// The highest level that it allows. It is empty if the host has no replica to tell that.
+  std::optional<std::uint32_t> max_level = {};
 
   static auto fields(auto& self) {
     return std::tie(self.self,
@@ -120,7 +128,8 @@ struct HostReport {
                     self.disk,
                     self.range,
                     self.service,
-                    self.given_token);
+                    self.given_token,
+                    self.max_level);
   }
 };
 

@@ -151,6 +151,7 @@ void Placement::tick() {
   founding_.tick();
   if (site_.is_finished() || site_.now() % (site_.timeout_ticks() / 2) != 0) return;
   if (site_.is_impostor()) publish({});
+  store_hold();
   if (!polled_at_ || site_.now() > *polled_at_ + 5 * site_.timeout_ticks()) seek_list();
   if (site_.list().is_begun && !is_enlisting_ && !site_.is_impostor()) enlist();
 }
@@ -169,7 +170,9 @@ Result<Bytes> Placement::on_poll(const Bytes& request) {
   is_new_ = is_new_ && site_.is_impostor();
   if (!site_.is_impostor()) sweeper_.on_poll(poll->overview);
   publish(poll->overview);
-  return base::encode_record(agent_.make_report());
+  HostReport report = agent_.make_report();
+  if (wanted_hold_ || is_storing_hold_) report.max_level = 0;
+  return base::encode_record(report);
 }
 
 /// The routes then work even while the list has no quorum.
@@ -204,7 +207,24 @@ void Placement::enlist() {
   }));
 }
 
+void Placement::store_hold() {
+  if (!wanted_hold_ || is_storing_hold_ || site_.is_finished()) return;
+  is_storing_hold_ = true;
+  const ListChange hold = *std::exchange(wanted_hold_, std::nullopt);
+  change(hold, site_.back_in_strand<Result<void>>([this, hold](const Result<void>& stored) {
+    is_storing_hold_ = false;
+    if (!stored && !wanted_hold_) wanted_hold_ = hold;
+  }));
+}
+
 // --- calls
+
+void Placement::hold_level(std::optional<std::uint32_t> level) {
+  site_.in_strand([this, level] {
+    wanted_hold_ = ListChange::holding(level);
+    store_hold();
+  });
+}
 
 void Placement::propose(GroupId group,
                         Bytes command,
@@ -359,7 +379,8 @@ ClusterStatus Placement::status() const {
   const HostListPtr list = shown_list_;
   Overview overview = shown_;
   lock.unlock();
-  ClusterStatus status{.waiting = overview.waiting, .is_paused = list->is_paused};
+  ClusterStatus status{
+      .waiting = overview.waiting, .is_paused = list->is_paused, .level = list->level.value_or(0)};
   std::map<NodeId, std::size_t> replicas;
   for (const auto& [id, group] : list->groups) {
     if (id != kHostListGroup)

@@ -45,6 +45,8 @@ class Placement final : public runtime::HostLayer {
   void watch(runtime::WatchCall call, Router::QueryLimits limits);
   /// Commits the change, and completes when this host knows the new list.
   void change(const ListChange& change, detail::Completion<Result<void>> done);
+  /// Has the cluster store or release a hold, and repeats that until it has succeeded.
+  void hold_level(std::optional<std::uint32_t> level);
   /// Tries once to cut these groups at one instant. fetch() gives their states.
   void cut(std::set<GroupId> groups, CutOrders::Done done);
   /// Asks `host` for a piece, or any replica if that is 0. `done` gets the host that was asked.
@@ -86,6 +88,7 @@ class Placement final : public runtime::HostLayer {
   [[nodiscard]] Result<std::vector<Member>> hosts_of(GroupId group, NodeId leader);
   void seek_list();
   void enlist();
+  void store_hold();
   void publish(const Overview& overview);
 
   Site site_;
@@ -101,6 +104,8 @@ class Placement final : public runtime::HostLayer {
   Sweeper sweeper_{site_, disk_};
   std::shared_ptr<Coordinator> coordinator_;
   std::optional<std::uint64_t> polled_at_;
+  std::optional<ListChange> wanted_hold_;  // until it is sent
+  bool is_storing_hold_ = false;
   std::uint64_t stop_deadline_ = 0;
   std::size_t searches_ = 0;
   bool is_enlisting_ = false;

@@ -49,6 +49,7 @@ Plan Planner::run() && {
   if (list_.origin == 0) review_origin();
   review_hosts();
   review_service();
+  review_level();
   list_.is_begun ? review_range() : begin();
   if (rules_.replicas > list_.most_replicas) plan_.change.most_replicas = rules_.replicas;
   for (const auto& [id, seen] : survey_.groups)
@@ -114,6 +115,26 @@ void Planner::review_service() {
   if (tokens.size() == 1 && *tokens.begin() != 0) mark.token = *tokens.begin();
   if (programs.size() == 1 && !programs.begin()->empty()) mark.program = *programs.begin();
   if (mark != list_.service) plan_.change.service = mark;
+}
+
+/// A host that is silent, or runs 0.8.0, may be unable to follow. Groups that have risen before the
+/// cluster had a level cannot go back.
+void Planner::review_level() {
+  std::optional<std::uint32_t> allowed;
+  for (const NodeId host : active_) {
+    const std::optional<HostReport>& report = survey_.hosts.at(host).report;
+    const auto own = report && report->self.knows_level ? report->max_level : 0;
+    if (own) allowed = std::min(*own, allowed.value_or(*own));
+  }
+  std::optional<std::uint32_t> reached;
+  for (const auto& [id, seen] : survey_.groups) {
+    if (id != kHostListGroup && seen.leader != NodeId{0})
+      reached = std::max(seen.led.level, reached.value_or(0));
+  }
+  if (!reached || !allowed) return;
+  const std::uint32_t level =
+      std::max(*reached, std::min(*allowed, list_.held_level().value_or(*allowed)));
+  if (level > list_.level) plan_.change.level = level;
 }
 
 void Planner::review_hosts() {
@@ -197,7 +218,7 @@ void Planner::review_report(NodeId id, const ListedHost& listed, const HostRepor
   if (listed.is_dead) plan_.change.dead[id] = false;
   if (given.member != listed.member || given.zone != listed.zone ||
       given.machine != listed.machine || given.is_founder != listed.is_founder ||
-      given.kernel != listed.kernel) {
+      given.kernel != listed.kernel || given.knows_level != listed.knows_level) {
     are_hosts_known_ = false;
     return plan_.change.described.push_back(given);
   }
@@ -344,6 +365,10 @@ void Planner::choose_founders(GroupId id, ListedGroup group) {
     ++spread_.load[host];
     group.founders.push_back({.id = host, .peer_urls = list_.hosts.at(host).member.peer_urls});
   }
+  // A host of 0.8.0 would found the group at level 0, and a backup has a level of its own.
+  const auto knows_level = [](const auto& each) { return each.second.knows_level; };
+  if (!group.is_from_backup && std::ranges::all_of(list_.hosts, knows_level))
+    group.level = list_.level.value_or(0);
   group.stage = Stage::placed;
   plan_.change.placed[id] = std::move(group);
 }

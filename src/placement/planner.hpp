@@ -31,6 +31,7 @@ class Planner {
   // plan.cpp: the hosts, and the founding of groups
   void review_origin();
   void review_range();
+  void review_level();
   void review_service();
   void review_hosts();
   void review_host(NodeId id, const ListedHost& listed);

@@ -23,7 +23,8 @@ Site::Site(runtime::GroupManager& host, Setup given)
             false,
             setup_.founds_alone || (setup_.founding_hosts.size() == 1 &&
                                     setup_.founding_hosts.front().id == host.options().self.id),
-            setup_.kernel},
+            setup_.kernel,
+            true},
       rules_(make_rules()) {}
 
 Rules Site::make_rules() const {
@@ -45,9 +46,9 @@ Rules Site::make_rules() const {
 }
 
 void Site::start() {
-  manager_.set_cluster_hold(setup_.held_level);
-  if (dynamic_cast<base::ReserveLog*>(&engine_.log()) != nullptr) engine_.hub().open_reserve();
   has_run_before_ = origin() != 0;
+  manager_.set_cluster_hold(setup_.held_level ? setup_.held_level : ceiling());
+  if (dynamic_cast<base::ReserveLog*>(&engine_.log()) != nullptr) engine_.hub().open_reserve();
   engine_.set_standing(*this);
   requests().serve(runtime::Topic::verdict, [this](NodeId from, const Bytes&, auto reply) {
     reply(Bytes());
@@ -197,11 +198,20 @@ void Site::store_range() {
   });
 }
 
+/// A coordinator of 0.8.0 gives the list no level, and then no group may rise. Only the first
+/// groups of a new cluster need not wait, because no earlier release has run there.
+std::optional<std::uint32_t> Site::ceiling() const {
+  const auto held = list_->held_level();
+  if (!list_->level && !has_run_before_ && !setup_.founding_hosts.empty()) return held;
+  const std::uint32_t level = list_->level.value_or(0);
+  return std::min(level, held.value_or(level));
+}
+
 /// While its replica replays the log, this host may see a list from before the hold, so only a
-/// current list ends one. A write that fails is repeated at a later tick.
+/// current list raises the ceiling. A write that fails is repeated at a later tick.
 void Site::follow_held_level() {
-  const auto level = list_->held_level();
-  if (!level && !is_list_current_) return;
+  const auto level = ceiling();
+  if (!is_list_current_ && (!level || (stored_level_ && level > stored_level_))) return;
   manager_.set_cluster_hold(level);
   if (level == stored_level_ || !setup_.store_held_level || std::exchange(is_storing_level_, true))
     return;

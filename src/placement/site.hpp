@@ -40,7 +40,7 @@ struct Setup {
   SetAside set_aside = {};
   std::set<GroupId> removed = {};  ///< before the backup was taken
   MeasureDisk measure = {};
-  /// The replicas start before the host has a list, so it keeps a copy of the list's held level.
+  /// The replicas start before the host has a list, so it keeps a copy of Site::ceiling().
   std::optional<std::uint32_t> held_level = {};
   std::function<Result<void>(std::optional<std::uint32_t>)> store_held_level = {};  ///< may block
   FindHosts find_hosts = {};
@@ -193,6 +193,8 @@ class Site final : private base::StandingPort {
   void connect();
   void ask_for_news();
   void store_origin(std::uint64_t origin);
+  /// Returns the highest level to which a group may rise now.
+  [[nodiscard]] std::optional<std::uint32_t> ceiling() const;
   void follow_held_level();
   void store_range();
   void store_addresses();

@@ -72,8 +72,9 @@ Result<void> resolve_new(GroupId group, GroupOptions& options, NodeId host) {
 Result<MembershipPtr> at_first_level(Membership founders,
                                      const GroupOptions& options,
                                      const GroupParts& parts) {
-  const std::uint32_t most =
-      std::min(parts.versions.newest, options.node.held_level.value_or(options.level));
+  // The level of a placed cluster has risen already, so no hold applies to it.
+  const auto held = parts.cluster_hold ? std::nullopt : options.node.held_level;
+  const std::uint32_t most = std::min(parts.versions.newest, held.value_or(options.level));
   if (options.level > most && !options.node.self.is_witness) {
     return Error(Errc::invalid_option,
                  "level = " + std::to_string(options.level) + ": must be at most " +
@@ -188,6 +189,7 @@ void GroupManager::start_group(GroupId group,
 
 void GroupManager::begin_start(Start& start) {
   if (held_level_ && start.group != kHostListGroup) start.options.node.held_level = *held_level_;
+  if (start.group != kHostListGroup) start.parts.cluster_hold = cluster_hold_;
   const NodeId host = options_.self.id;
   const auto stored = engine_->hub().catalog().member_of(start.group);
   if (stored) warn_of_ignored(start.group, start.options, host, *stored, engine_->log_sink());

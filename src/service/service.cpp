@@ -1,6 +1,7 @@
 #include "raftkit/service.hpp"
 
 #include "base/no_throw.hpp"
+#include "placement/placement.hpp"
 #include "service/service_calls.hpp"
 
 namespace raftkit {
@@ -66,6 +67,9 @@ int Service::run_with_input(const std::function<void(std::istream&)>& read) {
 }
 
 void Service::hold_level(std::optional<std::uint32_t> level) {
+  // The cluster's hold takes the place of this host's own.
+  if (placement::Placement* cluster = service_->cluster())
+    cluster->hold_level(std::exchange(level, std::nullopt));
   if (HostInstance* instance = service_->host()) return instance->host().hold_level(level);
   service_->find(group_)->hold_level(level);
 }

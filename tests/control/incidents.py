@@ -349,7 +349,7 @@ def the_held_level_outlives_a_restart_of_all_hosts(machines: Machines) -> None:
     assert [host["held_level"] for host in status(machines, "h1")["hosts"]] == [0, 0, 0]
     succeed(machines, "h3", "release-level")
     until(lambda: levels() == {1}, "the level rises")
-    refuse(machines, "h1", "hold-level 0", "has the level 1 already")
+    assert "holds the level at 1" in succeed(machines, "h1", "hold-level")
 
 
 CASES = {"members": [a_mistyped_removal_is_refused, a_confirmation_counts_for_its_facts, a_member_without_a_quorum_keeps_the_backup,

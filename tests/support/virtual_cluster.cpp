@@ -176,6 +176,11 @@ placement::Setup VirtualHost::make_setup() {
   setup.kernel = kernel;
   setup.service = setup.proven = service;
   setup.given_token = given_token;
+  setup.held_level = stored_ceiling_;
+  setup.store_held_level = [this](std::optional<std::uint32_t> level) {
+    stored_ceiling_ = level;
+    return Result<void>();
+  };
   setup.accepted_range = accepted_range;
   setup.store_range = [this](const placement::GroupRange& range) {
     accepted_range = range;
@@ -257,6 +262,7 @@ void VirtualHost::kill() {
 
 void VirtualHost::wipe() {
   accepted_range.reset();
+  stored_ceiling_.reset();
   store_ = StoreId{cluster_.random_.next() | 1U};
   files_ = std::make_unique<testing::SimFiles>(testing::SimLogKind::wal);
 }

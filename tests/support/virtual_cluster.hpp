@@ -65,6 +65,7 @@ class VirtualHost {
   void wipe();
   [[nodiscard]] Image image() const { return {store_, files_->image()}; }
   void restore(const Image& image);
+  void forget_ceiling() { stored_ceiling_.reset(); }
   void fill_disk();
   void set_disk_room(std::uint64_t bytes);
   /// It takes effect at the next start.
@@ -134,6 +135,7 @@ class VirtualHost {
   NodeId id_;
   StoreId store_;
   std::unique_ptr<testing::SimFiles> files_;
+  std::optional<std::uint32_t> stored_ceiling_;
   bool is_full_ = false;
   std::unique_ptr<Run> run_;
 };

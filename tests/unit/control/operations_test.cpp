@@ -150,10 +150,11 @@ TEST_CASE("A host that has just started releases the cluster's hold") {
   CHECK_FALSE(cluster[0].placement().list()->held_level());
 }
 
-TEST_CASE("A held level reaches every host, and cannot be lower than the present one") {
+TEST_CASE("A held level reaches every host, and needs no number") {
   Operated cluster;
 
-  cluster.refusal(0, {"hold-level", "0"});
+  CHECK_THAT(cluster.must_run(0, {"hold-level"}), Contains("holds the level at 1"));
+  CHECK(cluster[2].placement().list()->held_level() == 0U);
   cluster.must_run(0, {"hold-level", "1"});
   CHECK(cluster[2].placement().list()->held_level() == 1U);
   cluster.must_run(1, {"release-level"});
