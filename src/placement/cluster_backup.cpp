@@ -73,6 +73,11 @@ class FetchedState final : public SnapshotSource {
     if (!piece_) return;
     Membership members;
     members.level = piece_->level;
+    // A restore reads the use of sessions from the members, so one stands for them all.
+    if (piece_->has_sessions) {
+      members.voters = {NodeId{1}};
+      members.members = {{.id = NodeId{1}, .settings = {.has_sessions = true}}};
+    }
     meta_ = {piece_->last, std::make_shared<const Membership>(members)};
   }
 

@@ -1,6 +1,7 @@
 #include "placement/state_streams.hpp"
 
 #include "base/records.hpp"
+#include "base/session_use.hpp"
 
 namespace raftkit::placement {
 
@@ -82,8 +83,11 @@ void StateStreams::read(std::uint64_t id, Stream& stream) {
       const auto count = source->read(buffer);
       if (!count) return count.error();
       const SnapshotMeta& meta = source->meta();
-      return StatePiece{
-          id, meta.last, meta.membership->level, Bytes::copy_of(std::span(buffer).first(*count))};
+      return StatePiece{id,
+                        meta.last,
+                        meta.membership->level,
+                        Bytes::copy_of(std::span(buffer).first(*count)),
+                        base::published_sessions(*meta.membership, {}) == true};
     });
     if (!piece || piece->content.empty()) source.reset();
     site_.in_strand([this, id, piece] { end_step(id, piece); });

@@ -17,10 +17,11 @@ struct StatePiece {
   std::uint64_t stream = 0;
   EntryId last;
   std::uint32_t level = 0;
-  Bytes content = {};  ///< empty at the end
+  Bytes content = {};         ///< empty at the end
+  bool has_sessions = false;  ///< false from raftkit 0.8.0
 
   static auto fields(auto& self) {
-    return std::tie(self.stream, self.last, self.level, self.content);
+    return std::tie(self.stream, self.last, self.level, self.content, self.has_sessions);
   }
 };
 

@@ -523,6 +523,21 @@ TEST_CASE("A cluster that was founded again keeps the backup of its predecessor"
   must(cluster[0].backup_cluster(root / "backup"));
 }
 
+TEST_CASE("The files of a backup refuse a state machine that has lost its sessions") {
+  const TemporaryDirectory root;
+  Cluster cluster(1);
+  count_to(cluster.add(0), 1);
+  must(cluster[0].backup_cluster(root / "backup"));
+  const auto manifest =
+      must(placement::Manifest::read(storage::posix_disk(), root / "backup/MANIFEST"));
+  const Seed seed =
+      must(seed_from_backup(root / "backup" + manifest.file_of(manifest.hashes.begin()->first))());
+
+  Queried plain;
+  CHECK_THAT(message_of(seed.install(plain, {seed.last, std::make_shared<const Membership>()})),
+             Catch::Contains("written with sessions"));
+}
+
 TEST_CASE("A host with data refuses another program", "[founding]") {
   Cluster cluster(1);
   cluster.placement.program_name = "orders";
