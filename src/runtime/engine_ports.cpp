@@ -116,7 +116,7 @@ void Engine::failed(const Error& error) {
   if (listener_ == nullptr) return;  // a single Node reports its own failure
   log_sink_->log(LogLevel::error,
                  "host_failed",
-                 "the log has failed, so the host has stopped with all its groups",
+                 "the host has stopped with all its groups after a fatal error",
                  {{"error", error.code().message()}, {"detail", error.detail()}});
   listener_->on_failed();
 }
