@@ -271,7 +271,8 @@ TEST_CASE("Comparing the final states finds a non-deterministic apply that no re
   REQUIRE(first_failure(options, 1).empty());
 
   options.compare_states = true;
-  CHECK_THAT(first_failure(options, 1), StartsWith("states: nodes 1 and 2 end with different"));
+  CHECK_THAT(first_failure(options, 1),
+             StartsWith("states: nodes") && Catch::Contains("end with different"));
 
   options.nodes = 1;
   CHECK_THAT(first_failure(options, 1), Catch::Contains("not what a replay of the log gives"));

@@ -97,6 +97,7 @@ void choose_workload(base::Random& random,
   settings.has_sessions = !options.command && chance(random, 75);
   SessionOptions& session = settings.session;
   session.timeout = seconds(chance(random, 50) ? 60 : 1 + random.below(10));
+  if (chance(random, 25)) session.max_sessions = 2;  // It must not evict the others' sessions.
   if (chance(random, 25)) session.max_unanswered = 2;
   if (chance(random, 25)) session.max_answer_bytes = 30;
 }

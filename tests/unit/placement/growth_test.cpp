@@ -85,7 +85,7 @@ TEST_CASE("A lower number of replicas takes effect when all hosts have it") {
   count_to(cluster[0], 2);
 }
 
-TEST_CASE("A call adds groups, and a host may then name them in its options") {
+TEST_CASE("A call adds groups, which a host serves although its options do not name them") {
   VirtualCluster cluster(1, kGroups);
   cluster.placement->replicas = 1;
   cluster.found();
@@ -94,7 +94,6 @@ TEST_CASE("A call adds groups, and a host may then name them in its options") {
   must(host.change({.added = {{GroupId{0}, {}}, {GroupId{kGroups}, {}}, {GroupId{99}, {}}}}));
   CHECK(host.ask(GroupId{99}) == "1");
   host.stop();
-  ++cluster.placement->groups;
   CHECK(host.start().ask(GroupId{kGroups}) == "1");
   count_to(host, 2);
 }

@@ -151,6 +151,7 @@ TEST_CASE("A recovery expires the sessions that it has lost, and keeps the other
 
 TEST_CASE("A session belongs to its group, and no opening of another caller ends it") {
   VirtualCluster cluster(1, 2);
+  cluster.placement.value().replicas = 1;
   cluster.found("");
   VirtualHost& host = cluster[0];
   const auto open = [&](GroupId group) {

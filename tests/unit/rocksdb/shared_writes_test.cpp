@@ -1,5 +1,6 @@
 // The commands of one apply() share a write, and none of them can tell.
 #include <rocksdb/snapshot.h>
+#include <rocksdb/utilities/stackable_db.h>
 
 #include "base/beside_commands.hpp"
 #include "rocks/view.hpp"
@@ -134,7 +135,10 @@ TEST_CASE("A command that throws leaves no write, and those before it keep their
 /// A flush fails in the background, and the database takes no writes afterwards.
 void fail_a_flush(LoneDatabase& state) {
   const auto open = state.machine->database();
-  IndexedRows::check(open->db->GetRootDB()->Put({}, "other", ""));
+  // The view's own GetBaseDB() would count as a read.
+  auto* const view = static_cast<rocksdb::StackableDB*>(
+      open->db);  // NOLINT(*-static-cast-downcast): RocksDB may lack RTTI
+  IndexedRows::check(view->StackableDB::GetBaseDB()->Put({}, "other", ""));
   state.files.is_full = true;
   CHECK_THROWS(state.compact());
   state.files.is_full = false;
