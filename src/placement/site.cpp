@@ -5,6 +5,7 @@
 #include "base/records.hpp"
 #include "base/reserve_log.hpp"
 #include "driver/peers/era.hpp"
+#include "placement/spread.hpp"
 
 namespace raftkit::placement {
 
@@ -211,7 +212,8 @@ std::optional<std::uint32_t> Site::ceiling() const {
 /// current list raises the ceiling. A write that fails is repeated at a later tick.
 void Site::follow_held_level() {
   const auto level = ceiling();
-  if (!is_list_current_ && (!level || (stored_level_ && level > stored_level_))) return;
+  if (!is_list_current_ && !(list_->held_level() && level <= stored_level_.value_or(*level)))
+    return;
   manager_.set_cluster_hold(level);
   if (level == stored_level_ || !setup_.store_held_level || std::exchange(is_storing_level_, true))
     return;
