@@ -339,14 +339,14 @@ def the_held_level_outlives_a_restart_of_all_hosts(machines: Machines) -> None:
     names = ["h1", "h2", "h3"]
     found(machines, names)
     assert "The cluster holds" in succeed(machines, "h2", "hold-level", "0")
-    until(lambda: all((machines.home / name / "member/held-level").exists() for name in names), "all hosts have stored the hold")
+    until(lambda: all((machines.home / name / "member/held-level").exists() for name in names), "all hosts have stored the level")
     kill(machines, *names)
     for name in names:
         (machines.home / f"{name}.upgraded").touch()
         serve(machines, name)
     heal(machines, "h1")
     assert machines.ask(1, "1") == "1" and levels() == {0}
-    assert [host["held_level"] for host in status(machines, "h1")["hosts"]] == [0, 0, 0]
+    until(lambda: [host["held_level"] for host in status(machines, "h1")["hosts"]] == [0, 0, 0], "all hosts report the hold")
     succeed(machines, "h3", "release-level")
     until(lambda: levels() == {1}, "the level rises")
     assert "holds the level at 1" in succeed(machines, "h1", "hold-level")

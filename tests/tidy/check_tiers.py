@@ -65,7 +65,8 @@ def problems(headers: pathlib.Path, compiler: list[str]) -> Iterator[str]:
         yield "an example does not compile"
     text = (headers / "state_machine.hpp").read_text()
     for call in re.findall(r"virtual [^(~]*?(\w+)\(", text):
-        if f"machine_->{call}(" not in text:
+        # A wrapper is itself the object that the program sees.
+        if call != "present_object" and f"machine().{call}(" not in text:
             yield f"StateMachineWrapper does not forward {call}()"
 
 

@@ -51,8 +51,8 @@ struct Host {
   }
 
   void check_member() {
-    Names parts = {"advertised", "heritage", "identity", "snapshots", "state"};
-    if (origin == Origin::used) parts.emplace_back("etcd");
+    Names parts = {"advertised", "identity", "snapshots", "state"};
+    parts.emplace_back(origin == Origin::used ? "etcd" : "heritage");
     if (options.wal_dir.empty()) parts.emplace_back("log");
     std::sort(parts.begin(), parts.end());
     REQUIRE(disk.list("/data").value() == Names{"member"});
