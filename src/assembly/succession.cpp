@@ -30,28 +30,33 @@ struct OldHistory {
   std::function<bool(const PeerAnswer&)> is_replaced_by;
 };
 
+/// Returns nothing unless `member` runs in `history`. If it runs in a successor, it is a rival.
+std::optional<Membership> members_known_to(const Member& member,
+                                           const OldHistory& history,
+                                           StartPort& port,
+                                           std::vector<std::string>& rivals) {
+  if (member.peer_urls.empty() || member.peer_urls == history.own_urls) return std::nullopt;
+  auto answer = port.members(member.peer_urls, std::chrono::seconds(1));
+  // A member that refuses this one's certificate may well serve with the others.
+  if (!answer && answer.error() == Errc::protocol_mismatch && member.id != history.self)
+    return history.known;
+  if (!answer || !is_founded(*answer)) return std::nullopt;
+  if (history.is_replaced_by(*answer)) {
+    rivals.push_back(member.peer_urls.front());
+  } else if (history.owns(*answer)) {
+    return answer->host == NodeId{0} ? answer->membership : history.known;
+  }
+  return std::nullopt;
+}
+
 /// `known` may lack the present members, so each answer says who they are. A witness alone proves
 /// no quorum, because it may refuse its vote to this member.
 Survivors survivors_of(const OldHistory& history, StartPort& port) {
   Survivors found;
-  const auto ask = [&](const Member& member) -> std::optional<Membership> {
-    if (member.peer_urls.empty() || member.peer_urls == history.own_urls) return std::nullopt;
-    auto answer = port.members(member.peer_urls, std::chrono::seconds(1));
-    // A member that refuses this one's certificate may well serve with the others.
-    if (!answer && answer.error() == Errc::protocol_mismatch && member.id != history.self)
-      return history.known;
-    if (!answer || !is_founded(*answer)) return std::nullopt;
-    if (history.is_replaced_by(*answer)) {
-      found.rivals.push_back(member.peer_urls.front());
-    } else if (history.owns(*answer)) {
-      return answer->host == NodeId{0} ? answer->membership : history.known;
-    }
-    return std::nullopt;
-  };
   std::map<std::vector<std::string>, std::optional<Membership>> answers;
   const auto answer_of = [&](const Member& member) -> const std::optional<Membership>& {
     const auto [at, is_new] = answers.try_emplace(member.peer_urls);
-    if (is_new) at->second = ask(member);
+    if (is_new) at->second = members_known_to(member, history, port, found.rivals);
     return at->second;
   };
   for (const Member& first : history.known.members) {

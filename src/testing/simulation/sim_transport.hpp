@@ -52,6 +52,8 @@ class SimTransport final : public Transport, public GroupTransport, public base:
   ~SimTransport() override { close(); }
   SimTransport(const SimTransport&) = delete;
   SimTransport& operator=(const SimTransport&) = delete;
+  SimTransport(SimTransport&&) = delete;
+  SimTransport& operator=(SimTransport&&) = delete;
 
   Result<void> start(TransportHandler& handler, LocalIdentity identity) override;
   void set_peers(std::vector<PeerAddress> peers) override;

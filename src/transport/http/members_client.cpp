@@ -42,6 +42,7 @@ Result<PeerAnswer> transport::ask_members(const std::string& url, const MembersR
   return base::no_throw(Errc::io_error, [&] { return fetch_from(url, how); });
 }
 
+// NOLINTNEXTLINE(readability-function-size): the signature is public
 Result<RemoteCluster> fetch_members(std::span<const std::string> peer_urls,
                                     std::chrono::milliseconds timeout,
                                     std::string_view client_urls_attribute,

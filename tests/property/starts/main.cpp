@@ -68,6 +68,7 @@ int run_seeds(const std::vector<std::string_view>& arguments) {
 
 }  // namespace raftkit::starts
 
+// NOLINTNEXTLINE(bugprone-exception-escape): an exception fails the test
 int main(int argc, char** argv) {
   const std::span arguments(argv, static_cast<std::size_t>(argc));
   return raftkit::starts::run_seeds({arguments.begin(), arguments.end()});
