@@ -65,6 +65,7 @@ Answer answer(raftkit::Service& host, const std::string& line) {
 
 }  // namespace
 
+// NOLINTNEXTLINE(bugprone-exception-escape): an exception should end the program
 int main(int argc, char** argv) {
   raftkit::HostLaunchOptions options;
   options.placement = {.groups = kGroups, .replicas = 3};

@@ -69,6 +69,7 @@ Result<bool> may_split(storage::Disk& disk,
   return disk.remove_file(directory + kRecoveryPlan).transform([] { return false; });
 }
 
+// NOLINTNEXTLINE(readability-function-size): the parts of one start
 Result<void> force_new_cluster(storage::Disk& disk,
                                LogStorage& log_store,
                                Identity& identity,
