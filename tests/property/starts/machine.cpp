@@ -263,6 +263,9 @@ Result<assembly::PeerAnswer> Machine::answer() const {
                               .own_urls = {url},
                               .heritage = run_->transport->heritage()};
   if (run_->host != nullptr) {
+    // The placement is installed at the first turn of the host.
+    if (runtime::GroupManager::of(run_->host->host()).layer() == nullptr)
+      return Errc::peer_unreachable;
     page.host = identity().node;
     page.greeting = placement().greeting().text();
     if (page.membership == nullptr) page.membership = std::make_shared<const Membership>();
