@@ -10,7 +10,7 @@
 namespace raftkit::base {
 
 /// The factory's caller makes it current. The first state machine that supports renewal fills it
-/// in, and later ones with that directory take its store. Owner: whoever calls the factory.
+/// in, and later ones with that directory take its store. Owner: the caller of the factory.
 struct Renewal {
   /// Returns null unless this thread is inside such a call of a factory.
   [[nodiscard]] static Renewal*& current() {

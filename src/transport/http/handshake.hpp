@@ -129,7 +129,7 @@ struct Welcome {
 /// member_mismatch · protocol_mismatch, also if this is not raftkit at all.
 [[nodiscard]] Result<Welcome> read_welcome(const HttpResponse& response, const Hello& hello);
 /// Who refuses, when a handshake came to nothing after this answer: the peer only if it says so
-/// itself, and not whoever else answers at its address, unless that gives the caller a verdict.
+/// itself, and not another node at its address, unless that node gives the caller a verdict.
 [[nodiscard]] PeerReport::By refused_by(const HttpResponse& response, const Hello& hello);
 
 [[nodiscard]] inline wire::ConnectionSeed seed_of(const Hello& hello, const Welcome& welcome) {
