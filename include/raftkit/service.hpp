@@ -806,7 +806,8 @@ class Service : public Replica {
   /// the cluster's life. It does not wait.
   ///
   ///     const auto group = service.group_of("apple");
-  ///     if (group) std::cout << service.replica(*group).query(Bytes::copy_of("apple")).has_value();
+  ///     if (group) std::cout <<
+  ///     service.replica(*group).query(Bytes::copy_of("apple")).has_value();
   ///
   /// Errors:
   /// - invalid_option: PlacementOptions::groups is 0, and this host knows no range of its cluster.
