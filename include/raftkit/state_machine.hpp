@@ -37,6 +37,10 @@ struct Command {
   /// The group's Membership::level at this entry. apply() must do what the program of that version
   /// does, because other members may run it.
   std::uint32_t level = 0;
+  /// Members compare their results. apply() sets this to exempt a result that may differ between
+  /// them, such as a handle to this member's memory. A wrapper that passes copies of the commands
+  /// on must copy it back.
+  mutable bool has_local_result = false;
 };
 
 /// A command that a state machine wants to have applied at a later time.
@@ -67,8 +71,9 @@ enum class StateMachineKind : std::uint8_t {
   on_disk,
 };
 
-/// Deterministic: the same commands give the same state and the same results on every node. Only
-/// `apply` has to be implemented.
+/// Deterministic: the same commands give the same state and the same results on every node. A
+/// replica whose results differ from the majority's is suspended. Only `apply` has to be
+/// implemented.
 ///
 /// Threads: kind() and applied_index() are called by whoever creates the node; every other method
 /// on the node's apply worker, one at a time; not on the node's strand (but see
@@ -110,6 +115,8 @@ class StateMachine {
   /// `meta.last` is always the present state, never an earlier or a later one: the `last` of the
   /// latest apply(), or that of the snapshot if a restore() came after it. Before either it is at
   /// applied_index(), or at index 1 if the state is still empty. A Seed counts as a restore().
+  /// The thread that creates a new node in memory captures its empty state, and the node restores
+  /// that at each start until it has a later snapshot.
   ///
   /// Several sources may exist at once, and apply() and restore() may both be called while one is
   /// being read. The source must still yield the captured state: for example, it keeps its file

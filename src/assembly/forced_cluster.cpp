@@ -80,7 +80,8 @@ Result<void> force_new_cluster(storage::Disk& disk,
   LogSink& log = *launch.log_sink;
   const Member self{.id = identity.member,
                     .peer_urls = config::texts(options.initial_advertise_peer_urls)};
-  const auto plan = driver::plan_to_survive(log_store, {}, self, {.has_sessions = has_sessions});
+  const auto plan = driver::plan_to_survive(
+      log_store, {}, self, {.has_sessions = has_sessions, .now = port.calendar_time()});
   if (!plan) return in_context("--force-new-cluster", plan.error());
   // The new ID keeps the other members out if they come back, also those that an older copy of the
   // log does not know. It is written first, because a crash may interrupt what follows.

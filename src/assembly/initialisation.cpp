@@ -16,9 +16,7 @@ std::string path_in(const NewMember& member, const char* name) {
 
 /// Returns whether the log holds no entry and no vote, so that its member has promised nothing.
 bool is_only_begun(const LoadedLog& loaded) {
-  return loaded.last == loaded.base.index && !loaded.hard_state.voted_for &&
-         (loaded.hard_state.term <= loaded.base.term ||
-          loaded.hard_state.term == driver::renewed(loaded.base.term));
+  return loaded.last == loaded.base.index && !loaded.hard_state.voted_for;
 }
 
 // An earlier first start may have begun the log, and was interrupted before it wrote the identity.
@@ -79,8 +77,11 @@ Result<void> install_planned_seed(const NewMember& member, FirstStart& plan) {
 Result<void> begin_planned_log(const NewMember& member, const FirstStart& plan) {
   if (plan.membership == nullptr) return driver::begin_to_join(member.log, {});
   if (!plan.seed) return driver::bootstrap(member.log, {}, plan.membership);
-  return driver::bootstrap_from_seed(
-      member.log, member.snapshots, member.state_machine, {}, {plan.seed->last, plan.membership});
+  return driver::bootstrap_from_seed(member.log,
+                                     member.snapshots,
+                                     member.state_machine,
+                                     {plan.seed->last, plan.membership},
+                                     member.now);
 }
 
 }  // namespace

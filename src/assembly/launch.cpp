@@ -348,7 +348,8 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
                                              .snapshots = *snapshots_,
                                              .state_machine = instance_->state_machine(),
                                              .advertised = advertised_urls(),
-                                             .check_founder = [this] { return check_founder(); }},
+                                             .check_founder = [this] { return check_founder(); },
+                                             .now = port()->calendar_time()},
                                             *first_start_);
     if (done) identity_ = first_start_->identity;
     return done;

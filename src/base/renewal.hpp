@@ -21,8 +21,9 @@ struct Renewal {
   std::string directory;
   std::weak_ptr<void> store;
   const StateMachine* holder = nullptr;  ///< the newest object with that store
-  /// The store calls it after each restore, unless it is empty.
-  std::shared_ptr<std::function<Result<void>()>> after_restore =
+  /// Makes the next object, unless it is empty. The store calls it after each restore, and before
+  /// it repeats an interrupted command.
+  std::shared_ptr<std::function<Result<void>()>> renew =
       std::make_shared<std::function<Result<void>()>>();
 };
 

@@ -5,7 +5,7 @@ raftkit_layer(driver
           log/log_retention.cpp log/snapshot_files.cpp log/snapshot_steps.cpp log/writes.cpp
           peers/contacts.cpp peers/outgoing.cpp peers/strangers.cpp
           repair/comparisons.cpp repair/digest_notes.cpp repair/entry_source.cpp repair/log_repair.cpp repair/repairs.cpp
-          repair/replay.cpp repair/survey.cpp
+          repair/replay.cpp repair/result_checks.cpp repair/result_checksums.cpp repair/survey.cpp
           reports/distances.cpp reports/history_checks.cpp reports/member_report.cpp reports/payload_limits.cpp
           reports/probation.cpp reports/report_exchange.cpp
           requests/membership_requests.cpp requests/membership_upkeep.cpp requests/peer_urls.cpp requests/publication.cpp

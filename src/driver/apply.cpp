@@ -106,6 +106,7 @@ void Driver::applied(ApplyBatch batch, const Result<void>& outcome) {
   metrics_.set(GaugeMetric::applied_index, batch.last.index.value);
   applied_ = std::max(applied_, batch.last.index);
   if (membership()->is_joint()) handover_.report_fitness(*membership());
+  outcome ? results_.on_applied(batch) : results_.skip_to(batch.last.index);
   node_.applied(batch.last.index);
   proposals_.on_applied(batch);
   reads_.on_applied(applied_);
@@ -116,6 +117,7 @@ void Driver::restored(const SnapshotMeta& snapshot, const Result<void>& outcome)
   if (!survives(outcome)) return;
   handover_.on_applied();
   retention_.files().restored();
+  results_.skip_to(snapshot.last.index);
   applied_ = std::max(applied_, snapshot.last.index);
   metrics_.set(GaugeMetric::applied_index, applied_.value);
   reads_.on_applied(applied_);

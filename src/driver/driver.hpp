@@ -30,6 +30,7 @@
 #include "driver/reads.hpp"
 #include "driver/repair/comparisons.hpp"
 #include "driver/repair/repairs.hpp"
+#include "driver/repair/result_checks.hpp"
 #include "driver/reports/data_loss.hpp"
 #include "driver/reports/distances.hpp"
 #include "driver/reports/history_checks.hpp"
@@ -163,6 +164,7 @@ class Driver final : public DriverState,
   [[nodiscard]] const Repairs& repairs() const { return repairs_; }
   [[nodiscard]] Comparisons& comparisons() { return comparisons_; }
   [[nodiscard]] const Comparisons& comparisons() const { return comparisons_; }
+  [[nodiscard]] ResultChecks& results() { return results_; }
 
   // --- for a host of many groups
 
@@ -333,6 +335,7 @@ class Driver final : public DriverState,
                            snapshot_sends_,
                            handover_,
                            repairs_,
+                           results_,
                            retention_,
                            probation_,
                            *this,
@@ -356,6 +359,7 @@ class Driver final : public DriverState,
   const bool was_published_;  // as in Recovered
 
   Comparisons comparisons_{*this, proposals_, publication_, repairs_};
+  ResultChecks results_{*this, comparisons_, repairs_};
   Repairs repairs_;
 };
 

@@ -27,6 +27,7 @@ struct ApplyBatch {
   std::vector<Bytes> results;  ///< filled by the port: one per command
   /// This batch, which is empty, and all later jobs fail with Errc::damaged until a restore.
   bool suspends = false;
+  std::vector<std::uint32_t> checksums = {};  ///< filled by the port: the CRC-32C of each result
 };
 
 /// What a group has for itself: its state machine, its snapshots, and those who watch it. The rules

@@ -119,7 +119,11 @@ Result<Start> find_start(const LoadedLog& loaded,
   if (options.damage)
     return Start{snapshot, {}, Error(Errc::corrupt_data, options.damage->message())};
   if (applied >= snapshot) return Start{applied, std::nullopt};
-  if (loaded.snapshot.last == kBootstrap) return Start{snapshot, std::nullopt};  // it holds nothing
+  if (loaded.snapshot.last == kBootstrap) {
+    const auto empty = on_disk ? Errc::not_found : snapshots.open(kBootstrap);
+    const bool is_saved = empty || empty.error() != Errc::not_found;
+    return Start{snapshot, is_saved ? std::optional(loaded.snapshot) : std::nullopt};
+  }
   auto stored = snapshots.list();
   if (!stored && stored.error() == Errc::corrupt_data) {
     // The damaged file may be one that nothing needs.
@@ -442,6 +446,22 @@ Result<void> save_seed(StateMachine& state_machine,
                "a state machine in memory needs capture() and restore() to start from a seed");
 }
 
+/// A state machine that keeps a file, but does not say so with kind(), would otherwise get the
+/// commands in the log a second time at its next start.
+Result<void> save_empty_state(StateMachine& state_machine,
+                              SnapshotStore& snapshots,
+                              Recovered& recovered) {
+  const bool is_new = recovered.snapshot.last == kBootstrap && recovered.initial.entries.empty();
+  if (!is_new || recovered.restore || recovered.lost || recovered.damage) return {};
+  const SnapshotSteps steps(state_machine, StateMachineKind::in_memory, snapshots);
+  const auto empty = steps.capture(recovered.snapshot);
+  if (!empty) return empty.error() == Errc::not_supported ? Result<void>() : empty.error();
+  if (!steps.can_restore(recovered.snapshot)) return {};
+  auto saved = steps.write(**empty, recovered.snapshot);
+  if (saved) recovered.restore = recovered.snapshot;
+  return saved;
+}
+
 Result<void> bootstrap(LogStorage& log, GroupId group, const MembershipPtr& membership) {
   if (auto fits = core::check_growth({}, *membership); !fits) return fits;
   return begin_after(log, group, {kBootstrap, membership});
@@ -489,15 +509,15 @@ Result<void> check_empty(StateMachine& state_machine) {
 Result<void> bootstrap_from_seed(LogStorage& log,
                                  SnapshotStore& snapshots,
                                  StateMachine& state_machine,
-                                 GroupId group,
-                                 const SnapshotMeta& seed) {
+                                 const SnapshotMeta& seed,
+                                 std::chrono::sys_seconds now) {
   if (auto valid = check_seed(seed); !valid) return valid;
   if (state_machine.kind() == StateMachineKind::in_memory) {
     if (auto saved = save_seed(state_machine, snapshots, seed); !saved) return saved;
   }
-  PersistBatch batch = first_batch(group, seed);
-  if (state_machine.clock_of_sessions() != nullptr)
-    batch.hard_state.value().term = renewed(seed.last.term);
+  PersistBatch batch = first_batch({}, seed);
+  batch.hard_state.value().term =
+      first_term_after(seed.last.term, state_machine.clock_of_sessions() != nullptr, now);
   return log.write({&batch, 1});
 }
 
@@ -550,7 +570,8 @@ Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
 
   Term term = std::max((*loaded)->hard_state.term, Term{how.known_era << kEraShift});
   if (how.fence == Fence::by_era) term = next_era(term);
-  Decree decree(group, {how.has_sessions ? renewed(term) : term, (*loaded)->last}, newest->members);
+  Decree decree(
+      group, {first_term_after(term, how.has_sessions, how.now), (*loaded)->last}, newest->members);
   Result<void> added;
   if (decree.members().is_joint()) added = decree.add(MembershipChange{});
   if (added && !decree.members().is_voter(survivor)) {

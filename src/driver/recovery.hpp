@@ -1,6 +1,7 @@
 // From what is on disk to what a driver wakes up with.
 #pragma once
 
+#include <chrono>
 #include <functional>
 
 #include "raftkit/log_storage.hpp"
@@ -46,6 +47,13 @@ struct RecoverOptions {
                                      SnapshotStore& snapshots,
                                      const SnapshotMeta& seed);
 
+/// If the log is new, saves the state of a state machine in memory as its snapshot, and notes that
+/// in `recovered`. It does nothing without capture() and restore(). Errors: those of the store ·
+/// state_machine_failed.
+[[nodiscard]] Result<void> save_empty_state(StateMachine& state_machine,
+                                            SnapshotStore& snapshots,
+                                            Recovered& recovered);
+
 /// Writes the first record of a new log: a snapshot at index 1, term 1 that holds nothing but the
 /// membership, the same on every member, so that all logs begin alike. Errors: those of the log ·
 /// command_too_large: snapshots could not hold this membership.
@@ -62,7 +70,7 @@ struct RecoverOptions {
 [[nodiscard]] Result<void> check_installed(StateMachine& state_machine, Index expected);
 [[nodiscard]] Result<void> check_empty(StateMachine& state_machine);
 
-/// Begins the log of a new group whose members all start from the same data. `state_machine` must
+/// Begins the log of a single Node whose members all start from the same data. `state_machine` must
 /// hold those data already, as of `seed.last`. If it is in memory, its state is first saved in
 /// `snapshots`. The call can be repeated after a crash.
 /// Errors: as check_seed() · those of the stores · state_machine_failed · not_supported: a state
@@ -70,8 +78,8 @@ struct RecoverOptions {
 [[nodiscard]] Result<void> bootstrap_from_seed(LogStorage& log,
                                                SnapshotStore& snapshots,
                                                StateMachine& state_machine,
-                                               GroupId group,
-                                               const SnapshotMeta& seed);
+                                               const SnapshotMeta& seed,
+                                               std::chrono::sys_seconds now);
 
 /// As bootstrap(), for a member that was added to a group that runs: a log that no leader can
 /// continue, so that it begins with a snapshot, which says who the members are. The leader calls
@@ -86,6 +94,7 @@ struct Survival {
   Fence fence = Fence::by_cluster_id;
   std::uint64_t known_era = 0;  ///< A new era is also above this one.
   bool has_sessions = false;
+  std::chrono::sys_seconds now = {};
 };
 
 /// What to write to `log` so that `self` is the only member of its group: for when most members

@@ -39,6 +39,7 @@ void HostedReplica::notify(NodeId member, NoticeKind kind, Index index, Errc err
   if (const driver::Timekeeper* clock = driver_->options().clock;
       clock != nullptr && kind == NoticeKind::sleep)
     notice.time = clock->read().time;
+  if (kind == NoticeKind::sleep) notice.results = driver_->results().report();
   context_.links.notify(peers_.host_of(member), notice);
 }
 
@@ -127,7 +128,12 @@ void HostedReplica::on_sleep(const Notice& notice) {
   if (driver::Timekeeper* clock = driver_->options().clock;
       clock != nullptr && driver_->soft_state().leader == notice.from)
     clock->take({{notice.term, notice.index}, notice.time});
-  if (deferred_.empty() && sleep_.accept(notice)) return set_state(State::asleep);
+  // A group that has woken for a few commands exchanges no reports. (R11)
+  const bool is_compared = driver_->soft_state().leader != notice.from ||
+                           driver_->reports().is_ignored(notice.from) ||
+                           input().results().compare(notice.results);
+  if (!is_compared) driver_->reports().ask(notice.from);
+  if (is_compared && deferred_.empty() && sleep_.accept(notice)) return set_state(State::asleep);
   on_wake(notice);
   notify(notice.from, NoticeKind::wake);
 }

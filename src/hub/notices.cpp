@@ -25,6 +25,12 @@ void set_notice_field(Notice& notice, std::uint32_t field, std::uint64_t number)
   if (field == 14) notice.time = number;
 }
 
+void set_results_field(driver::ResultReport& results, std::uint32_t field, std::uint64_t number) {
+  if (field == 15) results.since = Index{number};
+  if (field == 16) results.last = Index{number};
+  if (field >= 17 && field <= 19) results.checksums.at(field - 17) = number;
+}
+
 void set_header_field(Notices& notices, std::uint32_t field, std::uint64_t number) {
   if (field == 1) notices.epoch = number;
   if (field == 2) notices.number = number;
@@ -45,6 +51,7 @@ Result<std::optional<Notice>> notice_from(std::string_view bytes) {
     const std::uint64_t number = reader.number();
     if (*field == 1) kind = number;
     set_notice_field(notice, *field, number);
+    set_results_field(notice.results, *field, number);
   }
   if (reader.failed()) return Error(Errc::malformed, "malformed notice");
   if (kind == 0 || kind > static_cast<std::uint64_t>(NoticeKind::commit))
@@ -81,6 +88,11 @@ Bytes encode(const Notices& notices) {
       writer.varint(12, notice.mark);
       writer.varint(13, notice.marked_index.value);
       writer.varint(14, notice.time);
+      if (notice.kind != NoticeKind::sleep) return;
+      writer.varint(15, notice.results.since.value);
+      writer.varint(16, notice.results.last.value);
+      for (std::uint32_t field = 17; const std::uint64_t each : notice.results.checksums)
+        writer.varint(field++, each);
     });
   }
   return Bytes::copy_of(writer.bytes());

@@ -9,6 +9,8 @@
 #include "raftkit/result.hpp"
 #include "raftkit/types.hpp"
 
+#include "driver/repair/result_checksums.hpp"
+
 namespace raftkit::hub {
 
 /// On the wire: never reuse a value. A host ignores kinds that it does not know.
@@ -58,7 +60,8 @@ struct Notice {
   /// That is 0 if it knows no mark, and from raftkit 0.6.0.
   std::uint32_t mark = 0;
   Index marked_index = {};
-  std::uint64_t time = 0;  ///< of `sleep`: the leader's cluster time, or 0
+  std::uint64_t time = 0;             ///< of `sleep`: the leader's cluster time, or 0
+  driver::ResultReport results = {};  ///< of `sleep`
 
   friend bool operator==(const Notice&, const Notice&) = default;
 };
@@ -67,7 +70,7 @@ struct Notice {
 /// alive. A receiver that sees another epoch, or a gap in the numbers, may have missed notices.
 struct Notices {
   /// So many fit into the 256 KiB that a transport carries.
-  static constexpr std::size_t kMost = 3'000;
+  static constexpr std::size_t kMost = 1'800;
 
   std::uint64_t epoch = 0;
   std::uint64_t number = 0;

@@ -1,5 +1,5 @@
 raftkit_layer(rocksdb
-  SOURCES batch.cpp files.cpp filters.cpp level_sizes.cpp memory_overlay.cpp memtables.cpp open_database.cpp own_rows.cpp pool.cpp
+  SOURCES batch.cpp files.cpp filters.cpp level_sizes.cpp memory_overlay.cpp memtables.cpp open_database.cpp own_rows.cpp patient_files.cpp pool.cpp
           settings.cpp shared_write.cpp sources.cpp state_machine.cpp type_info.cpp view.cpp
   PUBLIC raftkit::base RaftkitDependency::RocksDB
   PRIVATE raftkit::runtime raftkit::sessions raftkit::wal)

@@ -18,6 +18,7 @@
 
 #include "base/full_disk.hpp"
 #include "rocks/memory_overlay.hpp"
+#include "rocks/patient_files.hpp"
 #include "rocks/pool.hpp"
 
 namespace raftkit::rocks {
@@ -340,6 +341,13 @@ Result<Settings> Settings::make(const RocksDbOptions& options,
     if (is_pooled) family.max_write_buffer_number = std::max(family.max_write_buffer_number, 16);
     // The simulator copies the files.
     if (home.simulated_clock != nullptr) family.disable_auto_compactions = true;
+  }
+  const auto has_blobs = [](const Family& each) { return each.options.enable_blob_files; };
+  const bool opens_late =
+      settings.database.max_open_files != -1 || std::ranges::any_of(settings.families, has_blobs);
+  if (opens_late && home.simulated_clock == nullptr) {
+    settings.patient_files = make_patient_files(*given.env);
+    settings.database.env = settings.patient_files.get();
   }
   return settings;
 }

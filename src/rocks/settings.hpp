@@ -50,8 +50,9 @@ struct Settings {
   std::shared_ptr<rocksdb::WriteBufferManager> manager = {};
   /// They have only the names of unknown families' comparators, so those families must be empty.
   std::vector<std::shared_ptr<const rocksdb::Comparator>> stand_ins = {};
-  std::shared_ptr<rocksdb::Env> overlay = {};  ///< only from for_full_disk()
-  bool postpones_compactions = false;          ///< until OpenDatabase::start_compactions()
+  std::shared_ptr<rocksdb::Env> overlay = {};        ///< only from for_full_disk()
+  std::shared_ptr<rocksdb::Env> patient_files = {};  ///< only if a read may open a file
+  bool postpones_compactions = false;                ///< until OpenDatabase::start_compactions()
 };
 
 /// Checks that an existing database has not left its log behind. Errors: invalid_option.

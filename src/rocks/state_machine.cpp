@@ -13,6 +13,7 @@
 #include "base/renewal.hpp"
 #include "rocks/batch.hpp"
 #include "rocks/files.hpp"
+#include "rocks/patient_files.hpp"
 #include "rocks/shared_write.hpp"
 #include "rocks/sources.hpp"
 #include "rocks/view.hpp"
@@ -29,11 +30,6 @@ void throw_on_error(const Result<void>& result) {
   if (result.error() == Errc::damaged) throw StateDamaged(result.error().message());
   throw std::runtime_error(result.error().message());
 }
-
-/// A read has lacked a descriptor for a table file.
-struct Shortage : std::runtime_error {
-  using std::runtime_error::runtime_error;
-};
 
 struct Pin {
   const void* owner = nullptr;
@@ -163,7 +159,7 @@ struct RocksDbStateMachine::Impl {
     applied = open();
     if (!applied) applied = rocks::as_shortage(applied.error()).error();
     if (!applied) return applied.error();
-    return after_restore != nullptr && *after_restore ? (*after_restore)() : Result<void>();
+    return can_renew() ? (*renew)() : Result<void>();
   }
 
   /// Repeats `step` while it lacks disk space. An exception would pass through the program's own
@@ -181,15 +177,26 @@ struct RocksDbStateMachine::Impl {
   rocks::SharedWrite::Target target() { return {rows, *database, *memtables}; }
 
   /// Calls apply_command(), whose writes and answer count only if this returns.
-  Bytes carry_out(RocksDbStateMachine& machine, const Command& command, Batch& batch) {
-    if (!shared->is_over()) {
-      const auto run = [&] { return machine.apply_command(command, *guarded, batch); };
-      if (auto answer = shared->during(target(), std::cref(run))) return *std::move(answer);
-      batch.Clear();
-      write();
+  Bytes carry_out(const Command& command, Batch& batch) {
+    const auto run = [&] {
+      const rocks::InCommand mark;
+      return newest->apply_command(command, *guarded, batch);
+    };
+    if (shared->is_over()) return run();
+    if (auto answer = shared->during(target(), std::cref(run))) return *std::move(answer);
+    // The command holds handles of the failed database, so it must start again. Its object may have
+    // changed already, so a new one takes over.
+    batch.Clear();
+    write();
+    if (!can_renew()) {
+      throw std::runtime_error(
+          "a failed flush has interrupted a command; nothing is lost, so start the member again");
     }
-    return machine.apply_command(command, *guarded, batch);
+    throw_on_error((*renew)());
+    return run();
   }
+
+  [[nodiscard]] bool can_renew() const { return renew != nullptr && *renew; }
 
   /// Adds the writes of the entries up to `index` to the next write.
   void collect(Batch& batch, Index index, std::optional<OwnRows::Applied> request = {}) {
@@ -263,7 +270,8 @@ struct RocksDbStateMachine::Impl {
   std::chrono::seconds compaction_pause{0};
   bool are_compactions_started = false;
   bool are_filters_started = false;
-  std::shared_ptr<std::function<Result<void>()>> after_restore;  // as in base::Renewal
+  std::shared_ptr<std::function<Result<void>()>> renew;  // as in base::Renewal
+  RocksDbStateMachine* newest = nullptr;                 // of the objects that share this
 };
 
 RocksDbStateMachine::RocksDbStateMachine(const StateMachineHome& home, RocksDbOptions options) {
@@ -272,9 +280,10 @@ RocksDbStateMachine::RocksDbStateMachine(const StateMachineHome& home, RocksDbOp
                           (renewal->store.expired() || renewal->directory == home.directory);
   if (is_renewed) impl_ = std::static_pointer_cast<Impl>(renewal->store.lock());
   if (impl_ == nullptr) impl_ = std::make_shared<Impl>(home, std::move(options));
+  impl_->newest = this;
   if (!is_renewed) return;
-  *renewal = {home.directory, impl_, this, renewal->after_restore};
-  impl_->after_restore = renewal->after_restore;
+  *renewal = {home.directory, impl_, this, renewal->renew};
+  impl_->renew = renewal->renew;
 }
 
 RocksDbStateMachine::~RocksDbStateMachine() {
@@ -311,9 +320,7 @@ std::shared_ptr<const void> RocksDbStateMachine::pin_state_for_thread() const {
 
 bool RocksDbStateMachine::check(const rocksdb::Status& status) {
   if (status.IsNotFound() && !status.IsPathNotFound()) return false;
-  const auto outcome = rocks::result_of(status);
-  if (!outcome && outcome.error() == Errc::out_of_space) throw Shortage(outcome.error().message());
-  throw_on_error(outcome);
+  throw_on_error(rocks::result_of(status));
   return true;
 }
 
@@ -330,21 +337,16 @@ void RocksDbStateMachine::apply(std::span<const Command> commands,
   impl_->database->maybe_adjust_levels();
   Batch batch(impl_->options.database.comparator, 0, /*overwrite_key=*/true);
   const sessions::StoredTable::CarryOut carry_out = [&](const Command& command) {
-    return impl_->carry_out(*this, command, batch);
+    return impl_->carry_out(command, batch);
   };
   // After an exception, the earlier commands keep their writes.
-  const auto apply_one = [&](std::size_t i) -> Result<void> {
+  for (std::size_t i = 0; i < commands.size(); ++i) {
     try {
-      if (auto loaded = impl_->bring_in_step(); !loaded) return loaded;
+      impl_->with_room([this] { return impl_->bring_in_step(); });
       std::optional<OwnRows::Applied> request;
       if (impl_->options.sessions) request = impl_->rows.apply(commands[i], carry_out);
       results[i] = request ? request->answer : carry_out(commands[i]);
       impl_->collect(batch, commands[i].id.index, std::move(request));
-      return {};
-    } catch (const Shortage& shortage) {
-      batch.Clear();
-      impl_->write();
-      return Error(Errc::out_of_space, shortage.what());
     } catch (const DiskFull& full) {
       impl_->write();
       throw DiskFull(full.what(), i);
@@ -352,9 +354,6 @@ void RocksDbStateMachine::apply(std::span<const Command> commands,
       impl_->write();
       throw;
     }
-  };
-  for (std::size_t i = 0; i < commands.size(); ++i) {
-    impl_->with_room([&] { return apply_one(i); });
     if (impl_->shared->is_due() || impl_->rows.is_fold_due() || i + 1 == commands.size())
       impl_->write();
   }

@@ -11,6 +11,7 @@
 #include <boost/asio/io_context.hpp>
 
 #include "base/scheduler.hpp"
+#include "driver/peers/era.hpp"
 #include "runtime/asio.hpp"
 #include "runtime/boot_clock.hpp"
 #include "runtime/driver_options.hpp"
@@ -26,6 +27,10 @@ class SimulatedSystem : public base::Scheduler {
   virtual void post_at(std::chrono::nanoseconds time, base::UniqueFunction<void()> handler) = 0;
   [[nodiscard]] virtual std::chrono::nanoseconds now() const = 0;
   [[nodiscard]] virtual std::uint64_t draw_number() = 0;
+
+  [[nodiscard]] std::chrono::sys_seconds calendar_time() const {
+    return driver::kFirstDay + floor<std::chrono::seconds>(now());
+  }
 };
 
 /// Runs handlers in the event loop of a simulated system, and must not be used after that.
@@ -132,6 +137,10 @@ class EventLoop {
   [[nodiscard]] std::uint64_t boot_nanoseconds() const {
     return system_ != nullptr ? static_cast<std::uint64_t>(system_->now().count())
                               : boot_clock_nanoseconds();
+  }
+  [[nodiscard]] std::chrono::sys_seconds calendar_time() const {
+    return system_ != nullptr ? system_->calendar_time()
+                              : floor<std::chrono::seconds>(std::chrono::system_clock::now());
   }
   [[nodiscard]] std::uint64_t draw_number() const {
     return system_ != nullptr ? system_->draw_number() : runtime::draw_number();

@@ -72,17 +72,22 @@ Result<driver::Recovered> recover(Engine& engine,
   return base::no_throw(Errc::storage_failed, [&]() -> Result<driver::Recovered> {
     if (auto prepared = prepare_log ? prepare_log() : Result<void>(); !prepared)
       return std::move(prepared).error();
-    return driver::recover(engine.log(),
-                           *parts.snapshots,
-                           {group,
-                            parts.kind,
-                            applied ? *applied : Index{0},
-                            {self.id, self.is_witness},
-                            engine.options().remedies,
-                            parts.is_forced,
-                            engine.options().health.max_repairs > 0,
-                            applied ? std::nullopt : std::optional(applied.error()),
-                            parts.has_sessions});
+    auto recovered = driver::recover(engine.log(),
+                                     *parts.snapshots,
+                                     {group,
+                                      parts.kind,
+                                      applied ? *applied : Index{0},
+                                      {self.id, self.is_witness},
+                                      engine.options().remedies,
+                                      parts.is_forced,
+                                      engine.options().health.max_repairs > 0,
+                                      applied ? std::nullopt : std::optional(applied.error()),
+                                      parts.has_sessions});
+    if (!recovered || parts.kind != StateMachineKind::in_memory || self.is_witness)
+      return recovered;
+    auto saved = driver::save_empty_state(parts.state_machine, *parts.snapshots, *recovered);
+    if (!saved) return std::move(saved).error();
+    return recovered;
   });
 }
 

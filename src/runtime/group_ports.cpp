@@ -1,4 +1,6 @@
 // What the driver of a group asks for, and what its state machine reports.
+#include "raftkit/crc32c.hpp"
+
 #include "base/no_throw.hpp"
 #include "core/vote_tally.hpp"
 #include "driver/repair/replay.hpp"
@@ -50,6 +52,9 @@ void Group::apply(driver::ApplyBatch batch) {
 void Group::on_applied(driver::ApplyBatch batch, Result<void> outcome) {
   if (tracer_ != nullptr)
     outcome ? tracer_->on_applied(batch) : tracer_->on_skipped(batch.last.index);
+  batch.checksums.reserve(batch.results.size());
+  for (const Bytes& result : batch.results)
+    batch.checksums.push_back(crc32c(result.span()));
   auto next = outcome ? timer_.ask(batch.last.term) : std::optional<GroupTimer::Next>();
   in_strand([this,
              batch = std::move(batch),

@@ -249,7 +249,7 @@ void GroupManager::create_log(Start& start) {
     if (layer_ != nullptr)
       term =
           std::max(term, Term{layer_->era_of_restored(start.group, digest) << driver::kEraShift});
-    if (start.parts.clock != nullptr) term = driver::renewed(term);
+    term = driver::first_term_after(term, start.parts.clock != nullptr, engine_->calendar_time());
   }
   engine_->hub().create_log({options.node.self.id, std::move(first)},
                             [this, &start](const Result<void>& outcome) {
@@ -276,10 +276,11 @@ void GroupManager::recover(Start& start) {
 void GroupManager::force(Start& start) {
   engine_->after_writes([this, &start, era = layer_ == nullptr ? 0 : layer_->era_of(start.group)] {
     const auto call = [&] {
-      return survive(engine_->log(),
-                     start.group,
-                     start.options.node.self,
-                     {driver::Fence::by_era, era, start.parts.clock != nullptr});
+      return survive(
+          engine_->log(),
+          start.group,
+          start.options.node.self,
+          {driver::Fence::by_era, era, start.parts.clock != nullptr, engine_->calendar_time()});
     };
     then(start, base::no_throw(Errc::storage_failed, call), &GroupManager::recover);
   });

@@ -39,7 +39,7 @@ RenewedMachine::RenewedMachine(Factory factory,
       renewal_(std::move(renewal)) {
   objects_.push_back(std::move(first));
   home_.is_first_start = false;
-  *renewal_.after_restore = [this] { return renew(); };
+  *renewal_.renew = [this] { return renew(); };
 }
 
 /// The first object goes last, because the store has its options.

@@ -27,16 +27,17 @@ class SessionStateMachine::Impl {
  private:
   /// A command that goes to the wrapped state machine, and where its result goes.
   struct Waiting {
+    const Command* entry = nullptr;
     Bytes* result = nullptr;
     std::optional<SessionId> session;
     std::uint64_t sequence = 0;
   };
 
-  void take(const PlainCommand& plain, EntryId id, Bytes& result);
-  void take(const OpenSession& open, EntryId id, Bytes& result);
-  void take(const SessionCommand& command, EntryId id, Bytes& result);
-  void take(const KeepSessionAlive& alive, EntryId id, Bytes& result);
-  void take(const CloseSession& close, EntryId id, Bytes& result);
+  void take(const PlainCommand& plain, const Command& entry, Bytes& result);
+  void take(const OpenSession& open, const Command& entry, Bytes& result);
+  void take(const SessionCommand& command, const Command& entry, Bytes& result);
+  void take(const KeepSessionAlive& alive, const Command& entry, Bytes& result);
+  void take(const CloseSession& close, const Command& entry, Bytes& result);
   void settle(SessionId session);
   void apply_waiting(EntryId last);
   void forget_waiting();
@@ -67,39 +68,47 @@ void SessionStateMachine::Impl::apply(std::span<const Command> commands,
     }
     table_.advance(stamped->cluster_time);
     level_ = command.level;
-    std::visit([&](const auto& request) { take(request, command.id, results[i]); },
-               stamped->request);
+    std::visit([&](const auto& request) { take(request, command, results[i]); }, stamped->request);
   }
   apply_waiting(last);
   tell_clock();
 }
 
-void SessionStateMachine::Impl::take(const PlainCommand& plain, EntryId id, Bytes& result) {
-  commands_.push_back({id, plain.command, table_.cluster_time(), level_});
-  waiting_.push_back({&result, std::nullopt, 0});
+void SessionStateMachine::Impl::take(const PlainCommand& plain,
+                                     const Command& entry,
+                                     Bytes& result) {
+  commands_.push_back({entry.id, plain.command, table_.cluster_time(), level_});
+  waiting_.push_back({&entry, &result, std::nullopt, 0});
 }
 
-void SessionStateMachine::Impl::take(const OpenSession& open, EntryId id, Bytes& result) {
-  result = table_.open(id.index, open);
+void SessionStateMachine::Impl::take(const OpenSession& open, const Command& entry, Bytes& result) {
+  result = table_.open(entry.id.index, open);
 }
 
-void SessionStateMachine::Impl::take(const SessionCommand& command, EntryId id, Bytes& result) {
+void SessionStateMachine::Impl::take(const SessionCommand& command,
+                                     const Command& entry,
+                                     Bytes& result) {
   settle(command.session);
-  if (auto answer = table_.admit(id.index, command)) {
+  if (auto answer = table_.admit(entry.id.index, command)) {
     result = *std::move(answer);
+    entry.has_local_result = true;  // It may repeat a result that was local.
     return;
   }
-  commands_.push_back({id, command.command, table_.cluster_time(), level_});
-  waiting_.push_back({&result, command.session, command.sequence});
+  commands_.push_back({entry.id, command.command, table_.cluster_time(), level_});
+  waiting_.push_back({&entry, &result, command.session, command.sequence});
   unsettled_.insert(command.session);
 }
 
-void SessionStateMachine::Impl::take(const KeepSessionAlive& alive, EntryId id, Bytes& result) {
+void SessionStateMachine::Impl::take(const KeepSessionAlive& alive,
+                                     const Command& entry,
+                                     Bytes& result) {
   settle(alive.session);
-  result = table_.keep_alive(id.index, alive);
+  result = table_.keep_alive(entry.id.index, alive);
 }
 
-void SessionStateMachine::Impl::take(const CloseSession& close, EntryId /*id*/, Bytes& result) {
+void SessionStateMachine::Impl::take(const CloseSession& close,
+                                     const Command& /*entry*/,
+                                     Bytes& result) {
   result = table_.close(close.session);
 }
 
@@ -118,6 +127,7 @@ void SessionStateMachine::Impl::apply_waiting(EntryId last) {
   }
   for (std::size_t i = 0; i < waiting_.size(); ++i) {
     const Waiting& waiting = waiting_[i];
+    waiting.entry->has_local_result = commands_[i].has_local_result;
     *waiting.result =
         sessions::encode_answer({SessionStatus::applied, commands_[i].id.index, responses[i]});
     if (waiting.session)

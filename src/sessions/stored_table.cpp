@@ -211,10 +211,19 @@ StoredTable::Applied StoredTable::apply(const Command& entry, const CarryOut& ca
   return {std::move(answer), std::move(stamped)};
 }
 
+Bytes StoredTable::unwrapped(const Command& entry,
+                             const Bytes& payload,
+                             const CarryOut& carry_out) const {
+  const Command command{entry.id, payload, table_.cluster_time(), entry.level};
+  Bytes response = carry_out(command);
+  entry.has_local_result = command.has_local_result;
+  return response;
+}
+
 Bytes StoredTable::take(const PlainCommand& plain,
                         const Command& entry,
                         const CarryOut& carry_out) {
-  const Bytes response = carry_out({entry.id, plain.command, table_.cluster_time(), entry.level});
+  const Bytes response = unwrapped(entry, plain.command, carry_out);
   return encode_answer({SessionStatus::applied, entry.id.index, response});
 }
 
@@ -227,8 +236,11 @@ Bytes StoredTable::take(const OpenSession& open,
 Bytes StoredTable::take(const SessionCommand& command,
                         const Command& entry,
                         const CarryOut& carry_out) {
-  if (auto known = table_.admit(entry.id.index, command)) return *std::move(known);
-  const Bytes response = carry_out({entry.id, command.command, table_.cluster_time(), entry.level});
+  if (auto known = table_.admit(entry.id.index, command)) {
+    entry.has_local_result = true;  // It may repeat a result that was local.
+    return *std::move(known);
+  }
+  const Bytes response = unwrapped(entry, command.command, carry_out);
   Bytes answer = encode_answer({SessionStatus::applied, entry.id.index, response});
   table_.keep(command.session, {command.sequence, answer, response.size()});
   return answer;

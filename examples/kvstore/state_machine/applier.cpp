@@ -98,9 +98,10 @@ Result<Bytes> Applier::apply(const raftkit::Command& entry) {
   auto result = dispatch(command, entry.id, meter);
   const bool is_refused = result && is_refusal(*result);
   is_refused ? writer_.rollback() : writer_.end_revision();
-  if (writer_.take_has_spoiled_response() && result && !is_refused)
-    return encode_refusal(RequestError::damaged_response);
-  if (!result || is_refused || meter.omitted_bytes() == 0) return result;
+  const bool is_spoiled = writer_.take_has_spoiled_response();
+  if (!result || is_refused || (!is_spoiled && meter.omitted_bytes() == 0)) return result;
+  entry.has_local_result = true;
+  if (is_spoiled) return encode_refusal(RequestError::damaged_response);
   if (next_view_ == nullptr) {
     next_view_ = std::make_shared<mvcc::KeptView>();
     oldest_deferred_ = revision_before;

@@ -72,6 +72,12 @@ Result<void> SnapshotSteps::restore(const SnapshotMeta& snapshot) const {
   });
 }
 
+bool SnapshotSteps::can_restore(const SnapshotMeta& snapshot) const {
+  const auto sink =
+      no_throw(Errc::state_machine_failed, [&] { return state_machine_.restore(snapshot); });
+  return sink || sink.error() != Errc::not_supported;
+}
+
 Result<std::unique_ptr<SnapshotSource>> SnapshotSteps::capture(const SnapshotMeta& snapshot) const {
   return no_throw(Errc::state_machine_failed, [&]() -> Result<std::unique_ptr<SnapshotSource>> {
     auto held = not_null(

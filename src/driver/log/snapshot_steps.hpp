@@ -25,6 +25,9 @@ class SnapshotSteps {
   /// Replaces the state by the stored snapshot.
   [[nodiscard]] Result<void> restore(const SnapshotMeta& snapshot) const;
 
+  /// Returns whether the state machine implements restore(). It leaves the state as it is.
+  [[nodiscard]] bool can_restore(const SnapshotMeta& snapshot) const;
+
   /// Captures the current state, as the first step of saving an in-memory state machine. May also
   /// fail with not_supported.
   [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& snapshot) const;

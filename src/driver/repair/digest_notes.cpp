@@ -20,17 +20,21 @@ constexpr std::uint32_t kNoteHasMajority = 38;
 constexpr std::uint32_t kNoteAgreeing = 39;
 constexpr std::uint32_t kNoteDiffering = 40;
 constexpr std::uint32_t kNoteOrigin = 41;
+constexpr std::uint32_t kNoteSince = 42;
+
+constexpr auto kNoteKinds = static_cast<std::uint64_t>(DigestNote::Kind::verdict);
 
 }  // namespace
 
 Proposal DigestNote::to_proposal() const {
   base::ProtoWriter out;
-  out.varint(kNoteKind, static_cast<std::uint64_t>(kind));
+  out.varint(kNoteKind, static_cast<std::uint64_t>(kind) + (is_of_results ? kNoteKinds : 0));
   out.varint(kNoteRound, round);
   out.varint(kNoteMember, member.value);
   out.varint(kNoteVersion, version);
   out.varint(kNoteDigest, digest);
   out.varint(kNoteOrigin, origin.value);
+  out.varint(kNoteSince, since.value);
   out.varint(kNoteIndex, verdict.index.value);
   out.varint(kNoteHasMajority, verdict.has_majority ? 1 : 0);
   for (const NodeId each : verdict.agreeing)
@@ -43,16 +47,17 @@ Proposal DigestNote::to_proposal() const {
 std::optional<DigestNote> DigestNote::of(const Entry& entry) {
   if (entry.type != EntryType::member_update) return std::nullopt;
   base::ProtoReader in(entry.payload.view());
-  if (in.next() != kNoteKind || in.number() == 0 ||
-      in.number() > static_cast<std::uint64_t>(Kind::verdict))
+  if (in.next() != kNoteKind || in.number() == 0 || in.number() > 2 * kNoteKinds)
     return std::nullopt;
-  DigestNote note{static_cast<Kind>(in.number())};
+  DigestNote note{.kind = static_cast<Kind>((in.number() - 1) % kNoteKinds + 1),
+                  .is_of_results = in.number() > kNoteKinds};
   while (const auto field = in.next()) {
     if (field == kNoteRound) note.round = in.number();
     if (field == kNoteMember) note.member = NodeId{in.number()};
     if (field == kNoteVersion) note.version = static_cast<std::uint32_t>(in.number());
     if (field == kNoteDigest) note.digest = in.number();
     if (field == kNoteOrigin) note.origin = NodeId{in.number()};
+    if (field == kNoteSince) note.since = Index{in.number()};
     if (field == kNoteIndex) note.verdict.index = Index{in.number()};
     if (field == kNoteHasMajority) note.verdict.has_majority = in.number() != 0;
     if (field == kNoteAgreeing) note.verdict.agreeing.emplace_back(in.number());

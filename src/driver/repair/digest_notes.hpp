@@ -13,7 +13,7 @@ namespace raftkit::driver {
 
 /// It is stored as the member_update of member 0, which all releases ignore.
 struct DigestNote {
-  /// In the log: never reuse a value.
+  /// In the log: never reuse a value. The values 4 to 6 stand for these with `is_of_results`.
   enum class Kind : std::uint8_t { question = 1, answer = 2, verdict = 3 };
 
   Kind kind = Kind::question;
@@ -24,6 +24,9 @@ struct DigestNote {
   std::uint64_t digest = 0;
   NodeId origin = {};  ///< the member of whose state this is an unconfirmed copy, or 0
   DigestComparison verdict = {};
+  /// The round compares the results of commands, and not the states. 0.8.0 ignores its notes.
+  bool is_of_results = false;
+  Index since = {};  ///< in a question about results: as in ResultReport
 
   [[nodiscard]] Proposal to_proposal() const;
   /// Returns nothing if `entry` is no note that this release knows.

@@ -171,34 +171,41 @@ void Repairs::suspend() {
 
 void Repairs::on_note(const DigestNote& note, Index index) {
   parts_.comparisons.on_note(note, index);
-  if (note.kind == DigestNote::Kind::verdict) return on_verdict(note.verdict, index);
+  if (note.kind == DigestNote::Kind::verdict) return on_verdict(note, index);
   if (note.kind != DigestNote::Kind::question || state_.is_witness() || index <= commit_at_start_)
     return;
+  if (note.is_of_results) return parts_.results.on_question(note, index);
   if (is_damaged() || state_.options().digest_version == 0)
     return parts_.comparisons.answer(note.round, {});
   parts_.ports.own().compute_digest(state_.dispatched(), note.round);
 }
 
 /// The state machine has not seen the entry at `index`, so a restart meets this verdict again.
-void Repairs::on_verdict(const DigestComparison& verdict, Index index) {
+void Repairs::on_verdict(const DigestNote& note, Index index) {
+  const DigestComparison& verdict = note.verdict;
   parts_.metrics.add(CounterMetric::comparisons, 1);
   parts_.metrics.set(GaugeMetric::disputed, parts_.comparisons.is_disputed() ? 1 : 0);
   parts_.ports.own().status_changed();
-  const std::string where = "at index " + to_string(verdict.index);
-  report_missing_digests(verdict);
+  const std::string where =
+      (note.is_of_results ? "in the results up to index " : "at index ") + to_string(verdict.index);
+  note.is_of_results ? parts_.results.on_judged(verdict.index) : report_missing_digests(verdict);
   if (verdict.is_disputed()) report({HealthReport::Kind::disputed, where});
   if (is_damaged()) review_repair(verdict, index);
   if (!is_sound()) return;
   const bool is_replaced = replaced_.index >= verdict.index;
   // A restart forgets the replacement, so it must begin after this verdict.
   if (is_replaced && !verdict.differing.empty()) parts_.retention.schedule().await();
-  if (!is_replaced) confirm_copy(verdict);
+  if (!is_replaced && !note.is_of_results) confirm_copy(verdict);
   const NodeId origin = is_replaced ? replaced_.source : state_.options().self.id;
   if (!verdict.has_majority || !std::ranges::contains(verdict.differing, origin)) return;  // R5
   stop_serving({Errc::damaged,
-                "its digest " + where +
-                    " differs from that of the majority, so apply() is not deterministic, or the "
-                    "data were changed"});
+                note.is_of_results
+                    ? "it differs from the majority " + where +
+                          ", so apply() is not deterministic, or a release has changed a command "
+                          "or its result without a new version"
+                    : "its digest " + where +
+                          " differs from that of the majority, so apply() is not deterministic, or "
+                          "the data were changed"});
   repair_->least = std::max(repair_->least, index);
   report({HealthReport::Kind::suspended, repair_->cause.message()});
 }
@@ -442,6 +449,8 @@ void Repairs::resume_serving() {
   parts_.metrics.add(CounterMetric::repairs, 1);
   end_repair();
   parts_.comparisons.ask({});
+  if (state_.options().digest_version == 0 && parts_.comparisons.is_disputed())
+    parts_.results.ask();
 }
 
 }  // namespace raftkit::driver

@@ -17,6 +17,7 @@
 #include "driver/repair/entry_source.hpp"
 #include "driver/repair/log_repair.hpp"
 #include "driver/repair/repair_budget.hpp"
+#include "driver/repair/result_checks.hpp"
 #include "driver/snapshot_sends.hpp"
 
 namespace raftkit::driver {
@@ -32,6 +33,7 @@ class Repairs {
     SnapshotSends& sends;
     LeaderHandover& handover;
     Comparisons& comparisons;
+    ResultChecks& results;
     LogRetention& retention;
     Publication& publication;
     ReportExchange& reports;
@@ -119,7 +121,7 @@ class Repairs {
   void suspend();
   void end_repair();
   void resume_serving();
-  void on_verdict(const DigestComparison& verdict, Index index);
+  void on_verdict(const DigestNote& note, Index index);
   void note_copy(const SnapshotMeta& state, NodeId source);
   void confirm_copy(const DigestComparison& verdict);
   void compare_sources();

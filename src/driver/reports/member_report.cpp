@@ -48,6 +48,11 @@ void for_each_number(Report& report, const Visit& visit) {
   visit(33, report.clock.last.index.value);
   visit(34, report.clock.time);
   visit(35, report.contests);
+  visit(36, report.results.since.value);
+  visit(37, report.results.last.value);
+  visit(38, report.results.checksums[0]);
+  visit(39, report.results.checksums[1]);
+  visit(40, report.results.checksums[2]);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "raftkit/result.hpp"
 
 #include "core/lineage.hpp"
+#include "driver/repair/result_checksums.hpp"
 #include "driver/timekeeper.hpp"
 
 namespace raftkit::driver {
@@ -90,6 +91,7 @@ struct MemberReport {
   Index receiver_applied;
   EntryId last;  ///< likewise: the end of the log, if the sender is a data voter without a leader
   ClockReading clock;  ///< all zeros if the commands carry no time, and from raftkit 0.6.0
+  ResultReport results;
 
   // Only a leader sets the following.
   bool is_blocked = false;

@@ -32,6 +32,7 @@ ReportExchange::ReportExchange(const DriverState& state, const Needs& needs)
       sends_(needs.sends),
       handover_(needs.handover),
       repairs_(needs.repairs),
+      results_(needs.results),
       retention_(needs.retention),
       probation_(needs.probation),
       listener_(needs.listener),
@@ -207,6 +208,7 @@ Bytes ReportExchange::compose(Peer& peer, MessageClass carrier) {
   report.wants_echo = peer.awaited != Awaited::none;
   report.founding_digest = state_.membership()->founding_digest;
   report.members = checks_.members();
+  report.results = results_.report();
   report.has_leader = state_.soft_state().leader.has_value();
   report.has_verdict = probation_.verdict().has_value();
   if (peer.known && peer.known->has_verdict) {
@@ -349,6 +351,7 @@ bool ReportExchange::on_agreement(Peer& peer,
     listener_.on_peer_waits(peer.id);
   remember(peer, report);
   compare_clocks(peer, report.clock);
+  if (!results_.compare(report.results)) peer.is_update_due = true;
   return true;
 }
 

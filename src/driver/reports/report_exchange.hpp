@@ -24,6 +24,7 @@ namespace raftkit::driver {
 class LeaderHandover;
 class LogRetention;
 class Repairs;
+class ResultChecks;
 
 /// Carries out the rules X1 to X5 and H2 of docs/protocol.md. Owner: driver.
 class ReportExchange {
@@ -62,6 +63,7 @@ class ReportExchange {
     const SnapshotSends& sends;
     const LeaderHandover& handover;
     const Repairs& repairs;
+    ResultChecks& results;
     const LogRetention& retention;
     Probation& probation;
     Listener& listener;
@@ -191,6 +193,7 @@ class ReportExchange {
   const SnapshotSends& sends_;
   const LeaderHandover& handover_;
   const Repairs& repairs_;
+  ResultChecks& results_;
   const LogRetention& retention_;
   Probation& probation_;
   Listener& listener_;

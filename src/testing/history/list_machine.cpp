@@ -86,7 +86,7 @@ void ListMachine::apply(std::span<const Command> commands, EntryId last, std::sp
     if (state_.is_spoiled && random_.below(3) == 0) throw StateDamaged("a spoiled list");
     ListValue& list = state_.lists[command->key];
     list.append(command->number);
-    results[i] = encode(list);
+    results[i] = encode(std::exchange(rewords_, false) ? ListValue{} : list);
     if (has_timer_) review_deadline(*command, commands[i].cluster_time);
   }
   state_.applied = last.index;

@@ -92,6 +92,8 @@ class ListMachine final : public StateMachine {
   /// From now on, calls report damage when they happen to read it.
   void spoil();
   void diverge();
+  /// The next result differs from that of other members, although the state does not.
+  void reword_next_result() { rewords_ = true; }
   /// While this is set, apply() throws kInjectedFault.
   void set_failing(bool is_failing) { is_failing_ = is_failing; }
   /// While `faults`, which must outlive this, is not 0, a restore throws kInjectedFault.
@@ -120,6 +122,7 @@ class ListMachine final : public StateMachine {
   bool has_digest_;
   State state_;
   bool is_failing_ = false;
+  bool rewords_ = false;
   bool has_timer_ = false;
   bool has_parallel_queries_ = false;
   const std::uint32_t* restore_faults_ = nullptr;

@@ -6,6 +6,7 @@
 
 #include "base/verdict.hpp"
 #include "driver/peers/era.hpp"
+#include "driver/repair/digest_notes.hpp"
 #include "driver/repair/log_repair.hpp"
 #include "testing/check.hpp"
 
@@ -106,8 +107,9 @@ void SimChecks::started(NodeId id, const driver::Recovered& recovered) {
   ++node.life;
   node.leads = Term{0};
   const HardState& hard = recovered.initial.hard_state;
-  // The founder of a restored group with sessions begins in such a term.
-  if (node.life == 1 && hard.term == driver::renewed(node.durable.hard.term))
+  // The founder of a restored group begins in a later term than its seed's.
+  if (node.life == 1 && node.durable.base() > driver::kBootstrap &&
+      hard.term > node.durable.hard.term)
     node.durable.hard.term = node.written.hard.term = hard.term;
   require(hard.term == node.durable.hard.term && hard.voted_for == node.durable.hard.voted_for,
           "durability: node ",
@@ -406,6 +408,9 @@ void SimChecks::applied(NodeId id, const driver::ApplyBatch& batch) {
     }
     const Entry& entry = node.durable.at(index);
     oracle_.applied(entry, oracle_.state_at(index - 1));
+    const auto note = driver::DigestNote::of(entry);
+    require(
+        !note || !note->is_of_results, "results: a false alarm has led to the entry ", entry.id);
     if (node.is_witness || entry.type != EntryType::normal || entry.payload.empty()) continue;
     require(next != batch.commands.end() && next->id == entry.id && next->payload == entry.payload,
             "apply: ",
@@ -432,7 +437,7 @@ void SimChecks::check_result(NodeId node, const Command& command, const Bytes& r
   const Index index = command.id.index;
   const auto [known, is_first] = results_.emplace(index, std::pair(node, result));
   const auto& [first_node, first_result] = known->second;
-  if (first_result != result) {
+  if (first_result != result && !command.has_local_result) {
     require(false,
             "determinism: the command ",
             quote(command.payload),
@@ -520,6 +525,8 @@ void SimChecks::restored(NodeId id, const SnapshotMeta& snapshot) {
   Node& node = at(id);
   if (snapshot.last.index < node.applied) return;
   node.applied = snapshot.last.index;
+  // The empty state has the founders that the node was told.
+  if (node.other_founders != nullptr && snapshot.last == driver::kBootstrap) return;
   require(*snapshot.membership == *oracle_.members_at(node.applied),
           "snapshots: the membership of the snapshot at ",
           snapshot.last,

@@ -226,6 +226,8 @@ inline constexpr auto kMarks = std::to_array<std::string_view>({
     "read asked of a node that leads no more",
     "read refused",
     "read refused for want of a leader",
+    "results: a difference is disputed",
+    "results: a replica is suspended",
     "returns: a founder's name resolves late",
     "returns: a host of another service",
     "returns: a quorum of founders is empty",

@@ -163,10 +163,14 @@ class Run final : base::StateCaller {
   [[nodiscard]] std::string home() const { return root_ / std::to_string(starts_); }
 
   void start() {
+    base::Renewal renewal;
+    *renewal.renew = [] { return Result<void>(); };  // The object has no state of its own.
+    base::Renewal::current() = &renewal;
     subject_.emplace(
         StateMachineHome{
             .directory = home(), .is_first_start = starts_ == 0, .is_placed = is_placed_},
         options_);
+    base::Renewal::current() = nullptr;
     filter_.machine = &*subject_;
     applied_ = value_of(subject_->applied_index()).value;
     expect(applied_ >= durable_, "a power cut has lost commands that were synced");

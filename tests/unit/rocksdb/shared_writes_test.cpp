@@ -3,6 +3,7 @@
 #include <rocksdb/utilities/stackable_db.h>
 
 #include "base/beside_commands.hpp"
+#include "base/renewal.hpp"
 #include "rocks/view.hpp"
 #include "unit/rocksdb/lone_database.hpp"
 
@@ -144,23 +145,75 @@ void fail_a_flush(LoneDatabase& state) {
   state.files.is_full = false;
 }
 
-TEST_CASE("A command starts again if the write before its read fails, even if it catches that") {
+TEST_CASE("A command that a failed write interrupts starts again only on a new object") {
   if (!rocks::kGuardsEveryRead) return;
+  base::Renewal renewal;
+  base::Renewal::current() = &renewal;
   LoneDatabase state(RocksDbOptions{});
+  base::Renewal::current() = nullptr;
   std::vector<std::string> seen;
   state.machine->before_command = [&](const Command& command, Batch& batch) {
     if (command.id.index == Index{1}) return fail_a_flush(state);
-    try {
-      seen.push_back(read_first(*state.machine->database()->db, batch, 0));
-    } catch (...) {
-      seen.emplace_back("interrupted");
+    CHECK_THROWS(read_first(*state.machine->database()->db, batch, 0));
+    seen.emplace_back("interrupted");
+  };
+  std::optional<IndexedRows> next;
+
+  SECTION("which the factory makes") {
+    *renewal.renew = [&] {
+      renewal.holder = nullptr;
+      base::Renewal::current() = &renewal;
+      next.emplace(StateMachineHome{state.root.path()});
+      base::Renewal::current() = nullptr;
+      next->before_command = [&](const Command&, Batch& batch) {
+        seen.push_back(read_first(*next->database()->db, batch, 0));
+      };
+      return Result<void>();
+    };
+    state.apply({plain("first"), plain("second")});
+    CHECK(seen == std::vector<std::string>{"interrupted", "first"});
+    CHECK(must(state.machine->applied_index()) == Index{2});
+  }
+  SECTION("and not at all without a factory") {
+    CHECK_THROWS_WITH(state.apply({plain("first"), plain("second")}),
+                      Catch::Contains("nothing is lost"));
+    CHECK(seen == std::vector<std::string>{"interrupted"});
+    CHECK(must(state.machine->applied_index()) == Index{1});
+  }
+}
+
+TEST_CASE("A command's read waits for a descriptor, so the command runs once") {
+  struct Scarce final : rocksdb::EnvWrapper, base::StateCaller {
+    Scarce() : EnvWrapper(Env::Default()) {}
+    rocksdb::Status NewRandomAccessFile(const std::string& path,
+                                        std::unique_ptr<rocksdb::RandomAccessFile>* file,
+                                        const rocksdb::EnvOptions& options) override {
+      if (!path.ends_with(".blob") || waits == 3)
+        return target()->NewRandomAccessFile(path, file, options);
+      return rocksdb::Status::IOError("While open: " + path,
+                                      std::generic_category().message(EMFILE));
     }
+    bool wait_for_room(const Error& /*cause*/) override { return ++waits > 0; }
+    int waits = 0;
+  } files;
+  RocksDbOptions options;
+  options.database.env = &files;
+  options.database.enable_blob_files = true;
+  LoneDatabase state(options);
+  state.apply({plain("first")});
+  must(state.sync());
+  std::vector<std::string> seen;
+  const int way = GENERATE(0, 1, 8);
+  state.machine->before_command = [&](const Command&, Batch& batch) {
+    seen.push_back(read_first(*state.machine->database()->db, batch, way));
   };
 
-  state.apply({plain("first"), plain("second")});
+  base::StateCaller::current() = &files;
+  CHECK_NOTHROW(state.apply({plain("second")}));
+  base::StateCaller::current() = nullptr;
 
-  CHECK(seen == std::vector<std::string>{"interrupted", "first"});
-  CHECK(must(state.machine->applied_index()) == Index{2});
+  CHECK(seen == std::vector<std::string>{"first"});
+  CHECK(files.waits == 3);
 }
 
 TEST_CASE(

@@ -101,6 +101,69 @@ TEST_CASE("Two restores of one backup give out no session ID twice") {
   }
 }
 
+TEST_CASE("A restore begins above the terms of the history that it replaces") {
+  Services cluster(1);
+  if (GENERATE(false, true)) cluster.machine = plain;
+  const std::string backup = cluster.places.directory(3);
+  must(cluster.start(0).backup(backup));
+  Term lost;
+  for (int election = 0; election < 5; ++election) {
+    cluster.stop(0);
+    must(cluster.start(0).read_index());
+    lost = must(cluster[0].status()).term;
+  }
+  cluster.stop(0);
+  std::filesystem::remove_all(cluster.places.directory(0));
+  LaunchOptions options = cluster.member(0);
+  options.member.initial_backup = backup;
+
+  must(cluster.start(0, options).read_index());
+
+  constexpr std::uint64_t without_renewed_bit = 0x7fff'ffff;
+  CHECK((must(cluster[0].status()).term.value & without_renewed_bit) > lost.value);
+}
+
+TEST_CASE("A state in a file that claims to be in memory gets no command twice") {
+  struct InFile final : CounterMachine {
+    explicit InFile(std::uint64_t& kept) : file(kept) { count = kept; }
+    void apply(std::span<const Command> commands, EntryId last, std::span<Bytes> results) override {
+      CounterMachine::apply(commands, last, results);
+      file = count;
+    }
+    std::uint64_t& file;
+  };
+  std::uint64_t file = 0;
+  Services cluster(1);
+  cluster.machine = [&](const auto&) { return std::make_unique<InFile>(file); };
+
+  for (const char* count : {"1", "2", "3"}) {
+    CHECK(ask(cluster.start(0), "a") == count);
+    cluster.stop(0);
+  }
+}
+
+TEST_CASE("A member whose results differ stops serving, and a repair brings it back") {
+  Services cluster(3);
+  CounterMachine* newest = nullptr;
+  cluster.machine = [&](const auto&) {
+    auto machine = std::make_unique<CounterMachine>();
+    newest = machine.get();
+    return with_sessions(std::move(machine));
+  };
+  cluster.start_founders();
+  CHECK(ask(cluster[2], "a") == "1");
+  newest->count = 300;
+
+  CHECK(ask(cluster[2], "a") == "301");
+  wait_until([&] { return must(cluster[2].status()).health == ReplicaHealth::suspended; });
+
+  CHECK(error_of(cluster[2].read_index()) == Errc::damaged);
+  CHECK(ask(cluster[0], "a") == "3");
+  must(cluster[2].repair());
+  wait_until([&] { return must(cluster[2].status()).health == ReplicaHealth::sound; });
+  CHECK(ask(cluster[2], "a") == "4");
+}
+
 TEST_CASE("A cluster is forced only without a quorum, and once for each consent") {
   Services cluster(3);
   cluster.start_founders();

@@ -160,7 +160,8 @@ void SimReplica::on_applied(const driver::ApplyBatch& batch) {
   checks().applied(id_, batch);
   if (!checks().is_off()) group_->time.applied(batch);
   has_had_state_ = true;
-  if (world_.images != nullptr) world_.images->on_applied(*this, batch);
+  // A witness is released when it has stopped, although its worker may have a batch left.
+  if (world_.images != nullptr && runtime_ != nullptr) world_.images->on_applied(*this, batch);
   if (world_.lasting != nullptr) world_.lasting->on_applied(group_->id, batch);
   if (!batch.own.empty()) members_changed_at_ = world_.now();
   note("applied", batch.last.index.value, batch.last.term.value);

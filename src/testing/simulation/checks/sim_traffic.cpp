@@ -69,7 +69,7 @@ void SimTraffic::sends(Envelope& envelope) {
     const bool is_excused =
         world_.options.witness && world_.marks.excuses(may_be_older && !replica->is_witness(),
                                                        "excuse: a message may predate a witness");
-    if (world_.images == nullptr && !is_excused)
+    if (world_.images == nullptr && !group.checks.is_off() && !is_excused)
       replica->witness_checks().sends(
           envelope, *group.checks.oracle().members_at(replica->driver().applied_index()));
     check_repetition(envelope, host);

@@ -241,4 +241,35 @@ void remove_last_copy(SimWorld& world, SimGroup& group) {
   require(group.membership().contains(sound->id()), "last copy: the only sound member is removed");
 }
 
+void reword_one_result(SimWorld& world, SimGroup& group) {
+  world.run_for(seconds(5));  // The group may fall asleep.
+  const std::vector<SimReplica*> copies = group.serving();
+  SimReplica* const leader = group.settled_leader();
+  const auto reports = [&](const SimReplica* each) {
+    return each == leader || leader->driver().reports().find(each->id()) != nullptr;
+  };
+  if (leader == nullptr || copies.size() < 2 || world.is_cut_short() ||
+      !std::ranges::all_of(copies, reports))
+    return;
+  SimReplica& odd = *base::any_of(world.random, copies);
+  const auto others = std::ranges::count_if(copies, [&](const SimReplica* each) {
+    return each != &odd && group.membership().is_voter(each->id());
+  });
+  const auto voters = std::ranges::count_if(
+      group.membership().voters, [&](NodeId each) { return !group.membership().is_witness(each); });
+  ++group.faults;
+  group.disturb();
+  group.checks.switch_off();
+  odd.lists()->reword_next_result();
+  leader->propose(world.spare_command(*leader), [](error_code, const ProposeResult&) {});
+  const bool has_majority = 2 * others > voters;
+  world.await(seconds(10), "a result that differs is not found", [&] {
+    return has_majority ? !odd.driver().is_sound() : odd.driver().comparisons().is_disputed();
+  });
+  world.marks.hit_if(has_majority, "results: a replica is suspended");
+  world.marks.hit_if(!has_majority, "results: a difference is disputed");
+  for (const SimReplica* each : copies)
+    require(each == &odd || each->driver().is_sound(), "results: a right replica is suspended");
+}
+
 }  // namespace raftkit::testing

@@ -30,4 +30,7 @@ void damage_all_copies(SimWorld& world, SimGroup& group);
 /// one, which must be refused. This comes last.
 void remove_last_copy(SimWorld& world, SimGroup& group);
 
+/// Changes one result of one member, and requires that the members find that. This comes last.
+void reword_one_result(SimWorld& world, SimGroup& group);
+
 }  // namespace raftkit::testing

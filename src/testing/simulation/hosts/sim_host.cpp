@@ -152,7 +152,9 @@ Result<void> SimHost::start_node() {
     const SnapshotMeta& first = replica.group().first;
     if (const auto installed = options.seed()->install(machine, first); !installed)
       return installed.error();
-    if (auto begun = driver::bootstrap_from_seed(log_, **snapshots, machine, {}, first); !begun)
+    if (auto begun = driver::bootstrap_from_seed(
+            log_, **snapshots, machine, first, run_->system.calendar_time());
+        !begun)
       return begun;
   }
 
