@@ -202,8 +202,8 @@ void SimCluster::finish() {
   const std::uint64_t damage = options_.damage ? options_.seed % 4 : 0;
   if (damage == 2) damage_all_copies(world_, world_.group({}));
   if (damage == 3) remove_last_copy(world_, world_.group({}));
-  if (options_.seed % 4 == 1 && !options_.command && !options_.damage && !options_.unequal &&
-      goes_on())
+  if (options_.seed % 4 == (options_.placed ? 0 : 1) && !options_.command && !options_.damage &&
+      !options_.unequal && goes_on())
     reword_one_result(world_, world_.group({}));
   const bool makes_mistakes =
       options_.unequal && !options_.command && !options_.damage && options_.seed % 4 != 0;

@@ -7,6 +7,7 @@
 #include <rocksdb/table.h>
 #include <rocksdb/write_buffer_manager.h>
 
+#include "base/renewal.hpp"
 #include "unit/rocksdb/failing_files.hpp"
 #include "unit/rocksdb/lone_database.hpp"
 #include "unit/rocksdb/reading_commands.hpp"
