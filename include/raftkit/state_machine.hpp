@@ -115,8 +115,8 @@ class StateMachine {
   /// `meta.last` is always the present state, never an earlier or a later one: the `last` of the
   /// latest apply(), or that of the snapshot if a restore() came after it. Before either it is at
   /// applied_index(), or at index 1 if the state is still empty. A Seed counts as a restore().
-  /// The thread that creates a new node in memory captures its empty state, and the node restores
-  /// that at each start until it has a later snapshot.
+  /// A new node in memory captures its empty state, and restores that at each later start until it
+  /// has another snapshot.
   ///
   /// Several sources may exist at once, and apply() and restore() may both be called while one is
   /// being read. The source must still yield the captured state: for example, it keeps its file

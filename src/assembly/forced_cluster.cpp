@@ -81,7 +81,7 @@ Result<void> force_new_cluster(storage::Disk& disk,
   const Member self{.id = identity.member,
                     .peer_urls = config::texts(options.initial_advertise_peer_urls)};
   const auto plan = driver::plan_to_survive(
-      log_store, {}, self, {.has_sessions = has_sessions, .now = port.calendar_time()});
+      log_store, {}, self, {.has_sessions = has_sessions, .unix_seconds = port.unix_seconds()});
   if (!plan) return in_context("--force-new-cluster", plan.error());
   // The new ID keeps the other members out if they come back, also those that an older copy of the
   // log does not know. It is written first, because a crash may interrupt what follows.

@@ -81,7 +81,7 @@ Result<void> begin_planned_log(const NewMember& member, const FirstStart& plan) 
                                      member.snapshots,
                                      member.state_machine,
                                      {plan.seed->last, plan.membership},
-                                     member.now);
+                                     member.unix_seconds);
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 // The writes of a single member's first start: the seed, the beginning of the log and the identity.
 #pragma once
 
-#include <chrono>
+#include <cstdint>
 #include <functional>
 #include <string>
 
@@ -29,7 +29,7 @@ struct NewMember {
   AdvertisedUrls advertised;
   /// Called once a seed has made the cluster ID in the plan final. An error ends the start.
   std::function<Result<void>()> check_founder;
-  std::chrono::sys_seconds now;
+  std::int64_t unix_seconds = 0;
 };
 
 /// Initialises the member as `plan` says, and completes the plan's identity. The call can be

@@ -349,7 +349,7 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
                                              .state_machine = instance_->state_machine(),
                                              .advertised = advertised_urls(),
                                              .check_founder = [this] { return check_founder(); },
-                                             .now = port()->calendar_time()},
+                                             .unix_seconds = port()->unix_seconds()},
                                             *first_start_);
     if (done) identity_ = first_start_->identity;
     return done;

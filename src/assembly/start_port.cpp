@@ -48,8 +48,8 @@ class TcpStartPort final : public StartPort {
 
   [[nodiscard]] Time now() const override { return std::chrono::steady_clock::now(); }
   void wait(std::chrono::milliseconds time) override { std::this_thread::sleep_for(time); }
-  [[nodiscard]] std::chrono::sys_seconds calendar_time() const override {
-    return floor<std::chrono::seconds>(std::chrono::system_clock::now());
+  [[nodiscard]] std::int64_t unix_seconds() const override {
+    return std::chrono::system_clock::now().time_since_epoch() / std::chrono::seconds(1);
   }
   [[nodiscard]] std::uint64_t draw() override {
     std::random_device device;

@@ -46,7 +46,7 @@ class StartPort : public base::Interface {
   /// Transport::start().
   [[nodiscard]] virtual Result<std::vector<Caller>> listen() = 0;
   [[nodiscard]] virtual Time now() const = 0;
-  [[nodiscard]] virtual std::chrono::sys_seconds calendar_time() const = 0;
+  [[nodiscard]] virtual std::int64_t unix_seconds() const = 0;
   virtual void wait(std::chrono::milliseconds time) = 0;
   /// Returns a random number for an ID. It is never 0.
   [[nodiscard]] virtual std::uint64_t draw() = 0;

@@ -47,6 +47,8 @@ struct Recovered {
   /// another.
   std::optional<StoreId> acquitting_store = {};
   bool was_published = false;  ///< so recover() has compared its use of sessions with the group's
+  /// The state machine is in memory and empty, and the store has no snapshot of that state.
+  bool lacks_empty_state = false;
 };
 
 }  // namespace raftkit::driver

@@ -331,6 +331,9 @@ Result<Recovered> recover_whole(LogStorage& log,
   }
   recovered.applied_id = {*applied_term, start->applied};
   recovered.damage = start->damage;
+  recovered.lacks_empty_state = options.kind == StateMachineKind::in_memory &&
+                                !options.role.is_witness && !start->restore && !start->damage &&
+                                found.snapshot.last == kBootstrap;
   if (!recovered.damage) remove_others(snapshots, recovered.restore);
   return recovered;
 }
@@ -446,22 +449,6 @@ Result<void> save_seed(StateMachine& state_machine,
                "a state machine in memory needs capture() and restore() to start from a seed");
 }
 
-/// A state machine that keeps a file, but does not say so with kind(), would otherwise get the
-/// commands in the log a second time at its next start.
-Result<void> save_empty_state(StateMachine& state_machine,
-                              SnapshotStore& snapshots,
-                              Recovered& recovered) {
-  const bool is_new = recovered.snapshot.last == kBootstrap && recovered.initial.entries.empty();
-  if (!is_new || recovered.restore || recovered.lost || recovered.damage) return {};
-  const SnapshotSteps steps(state_machine, StateMachineKind::in_memory, snapshots);
-  const auto empty = steps.capture(recovered.snapshot);
-  if (!empty) return empty.error() == Errc::not_supported ? Result<void>() : empty.error();
-  if (!steps.can_restore(recovered.snapshot)) return {};
-  auto saved = steps.write(**empty, recovered.snapshot);
-  if (saved) recovered.restore = recovered.snapshot;
-  return saved;
-}
-
 Result<void> bootstrap(LogStorage& log, GroupId group, const MembershipPtr& membership) {
   if (auto fits = core::check_growth({}, *membership); !fits) return fits;
   return begin_after(log, group, {kBootstrap, membership});
@@ -510,14 +497,14 @@ Result<void> bootstrap_from_seed(LogStorage& log,
                                  SnapshotStore& snapshots,
                                  StateMachine& state_machine,
                                  const SnapshotMeta& seed,
-                                 std::chrono::sys_seconds now) {
+                                 std::int64_t unix_seconds) {
   if (auto valid = check_seed(seed); !valid) return valid;
   if (state_machine.kind() == StateMachineKind::in_memory) {
     if (auto saved = save_seed(state_machine, snapshots, seed); !saved) return saved;
   }
   PersistBatch batch = first_batch({}, seed);
   batch.hard_state.value().term =
-      first_term_after(seed.last.term, state_machine.clock_of_sessions() != nullptr, now);
+      first_term_after(seed.last.term, state_machine.clock_of_sessions() != nullptr, unix_seconds);
   return log.write({&batch, 1});
 }
 
@@ -570,8 +557,9 @@ Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
 
   Term term = std::max((*loaded)->hard_state.term, Term{how.known_era << kEraShift});
   if (how.fence == Fence::by_era) term = next_era(term);
-  Decree decree(
-      group, {first_term_after(term, how.has_sessions, how.now), (*loaded)->last}, newest->members);
+  Decree decree(group,
+                {first_term_after(term, how.has_sessions, how.unix_seconds), (*loaded)->last},
+                newest->members);
   Result<void> added;
   if (decree.members().is_joint()) added = decree.add(MembershipChange{});
   if (added && !decree.members().is_voter(survivor)) {

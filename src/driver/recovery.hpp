@@ -1,7 +1,6 @@
 // From what is on disk to what a driver wakes up with.
 #pragma once
 
-#include <chrono>
 #include <functional>
 
 #include "raftkit/log_storage.hpp"
@@ -47,13 +46,6 @@ struct RecoverOptions {
                                      SnapshotStore& snapshots,
                                      const SnapshotMeta& seed);
 
-/// If the log is new, saves the state of a state machine in memory as its snapshot, and notes that
-/// in `recovered`. It does nothing without capture() and restore(). Errors: those of the store ·
-/// state_machine_failed.
-[[nodiscard]] Result<void> save_empty_state(StateMachine& state_machine,
-                                            SnapshotStore& snapshots,
-                                            Recovered& recovered);
-
 /// Writes the first record of a new log: a snapshot at index 1, term 1 that holds nothing but the
 /// membership, the same on every member, so that all logs begin alike. Errors: those of the log ·
 /// command_too_large: snapshots could not hold this membership.
@@ -79,7 +71,7 @@ struct RecoverOptions {
                                                SnapshotStore& snapshots,
                                                StateMachine& state_machine,
                                                const SnapshotMeta& seed,
-                                               std::chrono::sys_seconds now);
+                                               std::int64_t unix_seconds);
 
 /// As bootstrap(), for a member that was added to a group that runs: a log that no leader can
 /// continue, so that it begins with a snapshot, which says who the members are. The leader calls
@@ -94,7 +86,7 @@ struct Survival {
   Fence fence = Fence::by_cluster_id;
   std::uint64_t known_era = 0;  ///< A new era is also above this one.
   bool has_sessions = false;
-  std::chrono::sys_seconds now = {};
+  std::int64_t unix_seconds = 0;
 };
 
 /// What to write to `log` so that `self` is the only member of its group: for when most members

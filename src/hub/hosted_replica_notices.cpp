@@ -39,7 +39,7 @@ void HostedReplica::notify(NodeId member, NoticeKind kind, Index index, Errc err
   if (const driver::Timekeeper* clock = driver_->options().clock;
       clock != nullptr && kind == NoticeKind::sleep)
     notice.time = clock->read().time;
-  if (kind == NoticeKind::sleep) notice.results = driver_->results().report();
+  if (kind == NoticeKind::sleep) notice.results = driver_->results().describe();
   context_.links.notify(peers_.host_of(member), notice);
 }
 

@@ -88,7 +88,6 @@ Bytes encode(const Notices& notices) {
       writer.varint(12, notice.mark);
       writer.varint(13, notice.marked_index.value);
       writer.varint(14, notice.time);
-      if (notice.kind != NoticeKind::sleep) return;
       writer.varint(15, notice.results.since.value);
       writer.varint(16, notice.results.last.value);
       for (std::uint32_t field = 17; const std::uint64_t each : notice.results.checksums)

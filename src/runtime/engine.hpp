@@ -159,7 +159,7 @@ class Engine final : private hub::HostPorts,
   [[nodiscard]] const EngineOptions& options() const { return options_; }
   [[nodiscard]] const boost::asio::any_io_executor& executor() const { return executor_; }
   [[nodiscard]] boost::asio::any_io_executor strand() const { return loop_.strand(); }
-  [[nodiscard]] std::chrono::sys_seconds calendar_time() const { return loop_.calendar_time(); }
+  [[nodiscard]] std::int64_t unix_seconds() const { return loop_.unix_seconds(); }
   [[nodiscard]] std::uint64_t draw_number() const { return loop_.draw_number(); }
   [[nodiscard]] GroupTracer* tracer_of(GroupId group) const {
     return tracer_ == nullptr ? nullptr : &tracer_->tracer_of(group);

@@ -28,8 +28,8 @@ class SimulatedSystem : public base::Scheduler {
   [[nodiscard]] virtual std::chrono::nanoseconds now() const = 0;
   [[nodiscard]] virtual std::uint64_t draw_number() = 0;
 
-  [[nodiscard]] std::chrono::sys_seconds calendar_time() const {
-    return driver::kFirstDay + floor<std::chrono::seconds>(now());
+  [[nodiscard]] std::int64_t unix_seconds() const {
+    return driver::kFirstSecond + now() / std::chrono::seconds(1);
   }
 };
 
@@ -138,9 +138,10 @@ class EventLoop {
     return system_ != nullptr ? static_cast<std::uint64_t>(system_->now().count())
                               : boot_clock_nanoseconds();
   }
-  [[nodiscard]] std::chrono::sys_seconds calendar_time() const {
-    return system_ != nullptr ? system_->calendar_time()
-                              : floor<std::chrono::seconds>(std::chrono::system_clock::now());
+  [[nodiscard]] std::int64_t unix_seconds() const {
+    return system_ != nullptr
+               ? system_->unix_seconds()
+               : std::chrono::system_clock::now().time_since_epoch() / std::chrono::seconds(1);
   }
   [[nodiscard]] std::uint64_t draw_number() const {
     return system_ != nullptr ? system_->draw_number() : runtime::draw_number();

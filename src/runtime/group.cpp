@@ -72,22 +72,17 @@ Result<driver::Recovered> recover(Engine& engine,
   return base::no_throw(Errc::storage_failed, [&]() -> Result<driver::Recovered> {
     if (auto prepared = prepare_log ? prepare_log() : Result<void>(); !prepared)
       return std::move(prepared).error();
-    auto recovered = driver::recover(engine.log(),
-                                     *parts.snapshots,
-                                     {group,
-                                      parts.kind,
-                                      applied ? *applied : Index{0},
-                                      {self.id, self.is_witness},
-                                      engine.options().remedies,
-                                      parts.is_forced,
-                                      engine.options().health.max_repairs > 0,
-                                      applied ? std::nullopt : std::optional(applied.error()),
-                                      parts.has_sessions});
-    if (!recovered || parts.kind != StateMachineKind::in_memory || self.is_witness)
-      return recovered;
-    auto saved = driver::save_empty_state(parts.state_machine, *parts.snapshots, *recovered);
-    if (!saved) return std::move(saved).error();
-    return recovered;
+    return driver::recover(engine.log(),
+                           *parts.snapshots,
+                           {group,
+                            parts.kind,
+                            applied ? *applied : Index{0},
+                            {self.id, self.is_witness},
+                            engine.options().remedies,
+                            parts.is_forced,
+                            engine.options().health.max_repairs > 0,
+                            applied ? std::nullopt : std::optional(applied.error()),
+                            parts.has_sessions});
   });
 }
 
@@ -119,6 +114,7 @@ Result<std::shared_ptr<Group>> Group::create(const std::shared_ptr<Engine>& engi
   if (!replica) return std::move(replica).error();
   group->replica_ = *std::move(replica);
   group->apply_.begin_at(group->replica_->driver().applied_index());
+  if (recovered.lacks_empty_state) group->save_empty_state(recovered.snapshot);
   group->status_.publish();
   engine->adopt(group);
   return group;
@@ -156,6 +152,20 @@ void Group::check_priority(std::uint32_t priority) {
            "priority_overridden",
            "the host moves leaders by HostOptions::rank, whatever their priority is; set that, or "
            "turn balance_leaders off");
+}
+
+/// A state machine that keeps a file, but does not say so with kind(), would otherwise get the
+/// commands in the log a second time at its next start. Any other one loses nothing by a failure.
+void Group::save_empty_state(const SnapshotMeta& snapshot) {
+  apply_.look([this, snapshot](const Result<void>& /*state*/) {
+    const driver::SnapshotSteps steps(state_machine_, StateMachineKind::in_memory, *snapshots_);
+    const auto saved = steps.save_empty(snapshot);
+    if (saved || saved.error() == Errc::not_supported) return;
+    log_.log(LogLevel::warn,
+             "capture_failed",
+             "the empty state could not be saved",
+             {{"error", saved.error().message()}});
+  });
 }
 
 void Group::start() {

@@ -220,6 +220,7 @@ class Group final : private hub::ReplicaPorts,
     transfers_.send(std::move(request), std::move(source));
   }
 
+  void save_empty_state(const SnapshotMeta& snapshot);
   void queue_read(const std::shared_ptr<StateRead>& read);
   void read_in_parallel(const std::shared_ptr<StateRead>& read);
   void queue_capture(const std::shared_ptr<PendingCapture>& pending);

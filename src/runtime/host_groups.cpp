@@ -249,7 +249,7 @@ void GroupManager::create_log(Start& start) {
     if (layer_ != nullptr)
       term =
           std::max(term, Term{layer_->era_of_restored(start.group, digest) << driver::kEraShift});
-    term = driver::first_term_after(term, start.parts.clock != nullptr, engine_->calendar_time());
+    term = driver::first_term_after(term, start.parts.clock != nullptr, engine_->unix_seconds());
   }
   engine_->hub().create_log({options.node.self.id, std::move(first)},
                             [this, &start](const Result<void>& outcome) {
@@ -280,7 +280,7 @@ void GroupManager::force(Start& start) {
           engine_->log(),
           start.group,
           start.options.node.self,
-          {driver::Fence::by_era, era, start.parts.clock != nullptr, engine_->calendar_time()});
+          {driver::Fence::by_era, era, start.parts.clock != nullptr, engine_->unix_seconds()});
     };
     then(start, base::no_throw(Errc::storage_failed, call), &GroupManager::recover);
   });

@@ -106,6 +106,7 @@ class Server {
     auto instance = raftkit::launch(io_.get_executor(), launch_options());
     if (!instance) return std::move(instance).error();
     instance_ = *std::move(instance);
+    last_at_start_ = instance_->node().status().last;
     if (auto made = ports_.make_certificate(instance_->data_directory()); !made) return made;
     warn_unless_private(instance_->data_directory(), *log_);
     warn_unless_private(options_.member.wal_dir, *log_);
@@ -274,7 +275,10 @@ class Server {
       const raftkit::NodeStatus now = instance_->node().status();
       const bool will_heal =
           !agreement && options_.member.max_repairs > 0 && data_member_count(*now.membership) > 1;
-      if (will_heal || may_serve(agreement, now.id.value)) return serve();
+      // After an earlier suspension the member must start, so that it can be repaired.
+      const bool is_newly_suspended = now.health == raftkit::ReplicaHealth::suspended &&
+                                      now.comparison && now.comparison->index > last_at_start_;
+      if (!is_newly_suspended && (will_heal || may_serve(agreement, now.id.value))) return serve();
       log_->log(LogLevel::error,
                 "server_failed",
                 "the initial corruption check failed, so this member's data may be corrupt; see "
@@ -392,6 +396,7 @@ class Server {
   bool is_node_stopping_ = false;
   bool has_node_stopped_ = false;
   int signal_ = 0;
+  raftkit::Index last_at_start_;
   int exit_status_ = 0;
 };
 

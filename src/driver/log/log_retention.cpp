@@ -22,7 +22,8 @@ LogRetention::LogRetention(const DriverState& state,
   // Otherwise a node that restarts often would never reach snapshot_bytes.
   if (recovered.applied_bytes > 0)
     schedule_.on_dispatched(recovered.snapshot.last.index + 1, recovered.applied_bytes);
-  if (recovered.damage) files_.received(recovered.snapshot.last);  // What is left must be removed.
+  // Such a file must be removed when a later one replaces it.
+  if (recovered.damage || recovered.lacks_empty_state) files_.received(recovered.snapshot.last);
   offer(recovered.snapshot);
 }
 

@@ -72,12 +72,6 @@ Result<void> SnapshotSteps::restore(const SnapshotMeta& snapshot) const {
   });
 }
 
-bool SnapshotSteps::can_restore(const SnapshotMeta& snapshot) const {
-  const auto sink =
-      no_throw(Errc::state_machine_failed, [&] { return state_machine_.restore(snapshot); });
-  return sink || sink.error() != Errc::not_supported;
-}
-
 Result<std::unique_ptr<SnapshotSource>> SnapshotSteps::capture(const SnapshotMeta& snapshot) const {
   return no_throw(Errc::state_machine_failed, [&]() -> Result<std::unique_ptr<SnapshotSource>> {
     auto held = not_null(
@@ -95,6 +89,15 @@ Result<void> SnapshotSteps::write(SnapshotSource& held,
     if (!sink) return std::move(sink).error();
     return copy(held, {true, state_machine_.survives_full_disk()}, **sink, {}, bytes);
   });
+}
+
+Result<void> SnapshotSteps::save_empty(const SnapshotMeta& snapshot) const {
+  const auto empty = capture(snapshot);
+  if (!empty) return empty.error();
+  const auto restorable = no_throw(Errc::state_machine_failed, [&] {
+    return state_machine_.restore(snapshot).transform([](const auto& /*unused sink*/) {});
+  });
+  return restorable ? write(**empty, snapshot) : restorable;
 }
 
 void SnapshotSteps::sync(const SnapshotMeta& snapshot,

@@ -25,9 +25,6 @@ class SnapshotSteps {
   /// Replaces the state by the stored snapshot.
   [[nodiscard]] Result<void> restore(const SnapshotMeta& snapshot) const;
 
-  /// Returns whether the state machine implements restore(). It leaves the state as it is.
-  [[nodiscard]] bool can_restore(const SnapshotMeta& snapshot) const;
-
   /// Captures the current state, as the first step of saving an in-memory state machine. May also
   /// fail with not_supported.
   [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& snapshot) const;
@@ -35,6 +32,9 @@ class SnapshotSteps {
   [[nodiscard]] Result<void> write(SnapshotSource& held,
                                    const SnapshotMeta& snapshot,
                                    std::uint64_t* bytes = nullptr) const;
+
+  /// Does both steps for the empty state, unless the state machine could not restore it.
+  [[nodiscard]] Result<void> save_empty(const SnapshotMeta& snapshot) const;
 
   /// Makes an on-disk state machine durable. `done` is called on any thread. May also fail with
   /// not_supported.

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <algorithm>
-#include <chrono>
 #include <cstdint>
 
 #include "raftkit/types.hpp"
@@ -26,17 +25,18 @@ inline constexpr unsigned kEraShift = 32;
 /// term does a leader of 0.8.0 draw the IDs of sessions.
 inline constexpr std::uint64_t kRenewedBit = std::uint64_t{1} << (kEraShift - 1);
 
-inline constexpr std::chrono::sys_days kFirstDay = std::chrono::year(2026) / 1 / 1;
+/// The beginning of 2026, in seconds of Unix time.
+inline constexpr std::int64_t kFirstSecond = 1'767'225'600;
 
 /// Returns the term in which a restore or a recovery begins, whose data end in `term`. The lost
 /// history may have gone on to later terms, which other systems keep as fencing tokens. A group
-/// holds fewer elections than one per second, so the seconds since kFirstDay are above them all.
+/// holds fewer elections than one per second, so the seconds since kFirstSecond are above them all.
 [[nodiscard]] constexpr Term first_term_after(Term term,
                                               bool has_sessions,
-                                              std::chrono::sys_seconds now) {
+                                              std::int64_t unix_seconds) {
   // A clock that is far ahead must leave terms below the next era.
   constexpr std::int64_t most_seconds = kRenewedBit / 4 * 3;
-  const auto seconds = std::clamp<std::int64_t>((now - kFirstDay).count(), 0, most_seconds);
+  const auto seconds = std::clamp<std::int64_t>(unix_seconds - kFirstSecond, 0, most_seconds);
   const std::uint64_t dated =
       (term.value & ~(kRenewedBit - 1)) | static_cast<std::uint64_t>(seconds);
   return Term{std::max(term.value, dated) | (has_sessions ? kRenewedBit : 0)};

@@ -47,7 +47,7 @@ void ResultChecks::answer_due() {
     DigestNote answer{.kind = DigestNote::Kind::answer, .round = question.round};
     answer.is_of_results = true;
     if (takes_part() && checksums_.start() <= question.since) {
-      for (const std::uint64_t each : checksums_.report(question.since).checksums) {
+      for (const std::uint64_t each : checksums_.describe(question.since).checksums) {
         answer.digest = base::Random(answer.digest ^ each).next();
         answer.version = (answer.version * 31 + static_cast<std::uint32_t>(each)) | 1U;
       }
@@ -56,8 +56,8 @@ void ResultChecks::answer_due() {
   }
 }
 
-ResultReport ResultChecks::report() const {
-  return takes_part() ? checksums_.report(since_) : ResultReport{};
+ResultReport ResultChecks::describe() const {
+  return takes_part() ? checksums_.describe(since_) : ResultReport{};
 }
 
 bool ResultChecks::compare(const ResultReport& peer) {

@@ -26,7 +26,7 @@ class ResultChecks {
   /// No later comparison includes the entries up to `index`.
   void on_judged(Index index) { since_ = std::max(since_, index); }
 
-  [[nodiscard]] ResultReport report() const;
+  [[nodiscard]] ResultReport describe() const;
   /// Returns false if the peer needs this member's report before their ranges can be compared.
   bool compare(const ResultReport& peer);
   /// Starts a comparison, unless one is running.

@@ -63,7 +63,7 @@ std::optional<std::uint64_t> ResultChecksums::checksum(std::size_t range,
   return before && after ? std::optional(*after - *before) : std::nullopt;
 }
 
-ResultReport ResultChecksums::report(Index since) const {
+ResultReport ResultChecksums::describe(Index since) const {
   ResultReport own{since, last_};
   for (std::size_t range = 0; range < kStrides.size(); ++range)
     own.checksums.at(range) = checksum(range, since, last_).value_or(0);

@@ -40,7 +40,7 @@ class ResultChecksums {
   [[nodiscard]] Index start() const { return start_; }
   [[nodiscard]] Index last() const { return last_; }
   /// Returns the ranges that end with last(). `since` must not be before start().
-  [[nodiscard]] ResultReport report(Index since) const;
+  [[nodiscard]] ResultReport describe(Index since) const;
   /// Returns whether a range that both know has the same local results, and another checksum.
   [[nodiscard]] bool contradicts(const ResultReport& other) const;
 

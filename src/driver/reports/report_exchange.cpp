@@ -208,7 +208,7 @@ Bytes ReportExchange::compose(Peer& peer, MessageClass carrier) {
   report.wants_echo = peer.awaited != Awaited::none;
   report.founding_digest = state_.membership()->founding_digest;
   report.members = checks_.members();
-  report.results = results_.report();
+  report.results = results_.describe();
   report.has_leader = state_.soft_state().leader.has_value();
   report.has_verdict = probation_.verdict().has_value();
   if (peer.known && peer.known->has_verdict) {

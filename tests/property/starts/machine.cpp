@@ -114,8 +114,8 @@ class Machine::Port final : public assembly::StartPort {
   void wait(milliseconds time) override {
     if (own_.run_->host == nullptr) world_.pass(time);
   }
-  [[nodiscard]] std::chrono::sys_seconds calendar_time() const override {
-    return driver::kFirstDay + floor<std::chrono::seconds>(now().time_since_epoch());
+  [[nodiscard]] std::int64_t unix_seconds() const override {
+    return driver::kFirstSecond + now().time_since_epoch() / std::chrono::seconds(1);
   }
   [[nodiscard]] std::uint64_t draw() override { return world_.random.next() | 1U; }
 

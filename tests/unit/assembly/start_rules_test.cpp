@@ -35,7 +35,7 @@ class ScriptedPort final : public StartPort {
   [[nodiscard]] Result<std::vector<Caller>> listen() override { return callers; }
   [[nodiscard]] Time now() const override { return now_; }
   void wait(std::chrono::milliseconds time) override { now_ += time; }
-  [[nodiscard]] std::chrono::sys_seconds calendar_time() const override { return {}; }
+  [[nodiscard]] std::int64_t unix_seconds() const override { return {}; }
   [[nodiscard]] std::uint64_t draw() override { return 1; }
 
   std::map<std::string, Result<PeerAnswer>> answers;

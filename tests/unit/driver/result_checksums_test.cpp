@@ -31,7 +31,7 @@ ResultChecksums after(const Walk& walk) {
 
 bool contradicts(const Walk& receiver, const Walk& sender) {
   return after(receiver).contradicts(
-      after(sender).report(Index{std::max(receiver.start, sender.start)}));
+      after(sender).describe(Index{std::max(receiver.start, sender.start)}));
 }
 
 }  // namespace

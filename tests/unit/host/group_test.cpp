@@ -139,7 +139,8 @@ TEST_CASE_METHOD(TwoGroups, "A group's state is captured, saved and restored", "
 
   REQUIRE_FALSE(hosts.await(captured));
   CHECK(captured.value()->read(buffer).value() == 1);
-  CHECK(hosts.disk(3).stores->list().value() == std::vector{GroupId{1}});
+  CHECK(hosts.disk(3).stores->open(GroupId{1}).value()->list().value().back().last.index >
+        Index{1});
   REQUIRE_FALSE(hosts.start(3, 1, hosts.stored(3)));
   CHECK(hosts.reaches(3, 1, "a"));
 }

@@ -243,7 +243,7 @@ TEST_CASE("A refused start leaves no snapshot of its seed behind", "[host]") {
 
   REQUIRE(hosts.start(1, 2, seeded(hosts.founder(1, {1}), "seed")) == Errc::overloaded);
 
-  CHECK(hosts.disk(1).stores->list().value().empty());
+  CHECK_FALSE(std::ranges::contains(hosts.disk(1).stores->list().value(), GroupId{2}));
 }
 
 // --- erasing
@@ -340,7 +340,9 @@ TEST_CASE_METHOD(HalfErased, "A new replica gets no files of an erased one", "[h
 
   CHECK_FALSE(hosts.commit(1, 1, "new"));
   CHECK(hosts.machine(1, 1).text() == "new");
-  CHECK(hosts.disk(1).stores->list().value().empty());
+  const auto files = hosts.disk(1).stores->open(GroupId{1}).value()->list().value();
+  REQUIRE(files.size() == 1);
+  CHECK(files.front().last.index == Index{1});  // of its own empty state
 }
 
 }  // namespace raftkit::test::start_test

@@ -55,7 +55,7 @@ TEST_CASE("The report on a host is a summary of its groups") {
 
   CHECK_THAT(text, Catch::Contains("identity: host "));
   CHECK_THAT(text, Catch::Contains("groups: 3 (1 to 3)\n  erased replicas: 1 (in groups 4)\n"));
-  CHECK_THAT(text, Catch::Contains("snapshots of all groups: 1 file"));
+  CHECK_THAT(text, Catch::Contains("snapshots of all groups: 3 files"));
   CHECK_THAT(text, !Catch::Contains("group 2") && !Catch::Contains("DAMAGE"));
   CHECK_THAT(host.json(), Catch::Contains(R"("erased":[{"group":4,"member":")"));
 }

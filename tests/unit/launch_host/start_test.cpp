@@ -47,7 +47,7 @@ TEST_CASE("Launched hosts replicate their groups, and find them again after a re
   CHECK(hosts.instance(0).founding_hosts() == founders);
   CHECK(hosts.read(0, 7) == Commands{"a", "b"});
   CHECK(hosts.read(0, 8) == Commands{"c"});
-  CHECK_FALSE(std::filesystem::exists(hosts.directory(0) + "/member/groups/8"));
+  CHECK_FALSE(std::filesystem::exists(hosts.directory(0) + "/member/groups/8/state"));
 }
 
 TEST_CASE("The options for a group reflect the flags") {
@@ -216,7 +216,8 @@ TEST_CASE("A host refuses a directory that has lost a part") {
   }
   SECTION("the identity") {
     std::filesystem::remove(member + "/identity");
-    std::filesystem::create_directory(member + "/groups/7");
+    std::filesystem::remove_all(member + "/groups");
+    std::filesystem::create_directories(member + "/groups/7");
     refuses("groups exists");
     std::filesystem::rename(member + "/groups/7", member + "/groups/lost+found");
     refuses("wal was in use");

@@ -390,7 +390,7 @@ TEST_CASE("A received snapshot is stored until the sink commits, and longer in m
   group.cluster.network.rejoin(NodeId{3});
   REQUIRE(group.third.committing.await_blocked());
 
-  CHECK(*content_of(store, store.list()->at(0).last) == "a\nb\n");
+  CHECK(*content_of(store, store.list()->back().last) == "a\nb\n");
   group.third.committing.open();
   value_of(wait(group.cluster.node(3), group.last));
   get(group.cluster.async_stop(3));

@@ -209,7 +209,7 @@ struct Cramped : CounterMachine {
   Cramped(std::string call, std::string way) : failing(std::move(call)), how(std::move(way)) {}
 
   [[nodiscard]] Result<void> room_in(std::string_view call) {
-    if (call != failing) return {};
+    if (call != failing || !is_begun) return {};
     failing.clear();
     if (how == "throws") throw DiskFull("no space");
     return Errc::out_of_space;
@@ -225,10 +225,12 @@ struct Cramped : CounterMachine {
     done(room ? Result<Index>(Index{1'000}) : room.error());
   }
   Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override {
+    is_begun = meta.last.index > Index{1};
     const auto room = room_in("capture");
     return room ? CounterMachine::capture(meta) : room.error();
   }
-  Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& /*meta*/) override {
+  Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta) override {
+    is_begun = meta.last.index > Index{1};
     if (const auto room = room_in("restore"); !room) return room.error();
     return make_snapshot_sink([this](const std::string& content) {
       count = std::stoull(content);
@@ -238,6 +240,7 @@ struct Cramped : CounterMachine {
 
   std::string failing;
   std::string how;
+  bool is_begun = true;  // The empty state always finds room.
   StateMachineKind own_kind =
       failing == "async_sync" ? StateMachineKind::on_disk : StateMachineKind::in_memory;
 };

@@ -257,6 +257,7 @@ void reword_one_result(SimWorld& world, SimGroup& group) {
   });
   const auto voters = std::ranges::count_if(
       group.membership().voters, [&](NodeId each) { return !group.membership().is_witness(each); });
+  if (others == 0) return;  // A sole voter is right by definition.
   ++group.faults;
   group.disturb();
   group.checks.switch_off();

@@ -153,7 +153,7 @@ Result<void> SimHost::start_node() {
     if (const auto installed = options.seed()->install(machine, first); !installed)
       return installed.error();
     if (auto begun = driver::bootstrap_from_seed(
-            log_, **snapshots, machine, first, run_->system.calendar_time());
+            log_, **snapshots, machine, first, run_->system.unix_seconds());
         !begun)
       return begun;
   }
