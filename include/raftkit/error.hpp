@@ -63,6 +63,9 @@ enum class Errc {
   /// This replica's state is damaged or differs from the others (NodeStatus::health). Use another
   /// member.
   damaged = 17,
+  /// StateMachine::answer_query() has returned an error of another category than raftkit's. The
+  /// message has its text, category and value.
+  query_refused = 18,
 
   // Why a node cannot start or go on.
   storage_failed = 20,  ///< a write or sync failed: what is durable is unknown, the node is done

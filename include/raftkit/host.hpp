@@ -47,7 +47,9 @@ struct HostParts {
   std::function<Result<std::unique_ptr<StateMachine>>(GroupId group, bool is_first_start)>
       state_machine = {};
   /// Changes the options of an owned replica at each start, on the thread that calls
-  /// `state_machine`. They begin as Host::node_options() without `promote_learners`.
+  /// `state_machine`. They begin as Host::node_options() without `promote_learners`. A placed
+  /// host without a replica also calls it on a proposer's thread, to learn the limit of a large
+  /// command.
   std::function<void(GroupId group, NodeOptions& options)> tune_group = {};
 };
 

@@ -84,6 +84,20 @@ enum class HistogramMetric : std::uint8_t {
   log_write,  ///< one group of batches, written and durable
   apply,      ///< one batch of commands
   snapshot_save,
+  /// A command of a Service that has succeeded, from the call to its answer.
+  propose_done,
+  /// One that has failed, and is never applied.
+  propose_failed,
+  /// One that has ended with commit_unknown.
+  propose_unknown,
+  /// A Replica::query() that has succeeded.
+  query_done,
+  /// One that has failed.
+  query_failed,
+  /// A read of a Service's own replica that has succeeded.
+  read_done,
+  /// One that has failed.
+  read_failed,
 };
 
 /// Values that only grow, one of each for every peer.
@@ -198,6 +212,13 @@ inline constexpr std::array kHistogramMetrics = {
     HistogramMetric::log_write,
     HistogramMetric::apply,
     HistogramMetric::snapshot_save,
+    HistogramMetric::propose_done,
+    HistogramMetric::propose_failed,
+    HistogramMetric::propose_unknown,
+    HistogramMetric::query_done,
+    HistogramMetric::query_failed,
+    HistogramMetric::read_done,
+    HistogramMetric::read_failed,
 };
 
 /// Returns the name of the enumerator, such as "leader_changes".

@@ -45,9 +45,11 @@ enum class Idempotent : std::uint8_t {
     case Errc::removed:
     case Errc::damaged:
     case Errc::is_witness:
+    case Errc::store_mismatch:
       return true;
     case Errc::command_too_large:
     case Errc::level_too_low:
+    case Errc::query_refused:
     case Errc::peer_not_found:
     case Errc::invalid_argument:
     case Errc::not_supported:
@@ -66,7 +68,6 @@ enum class Idempotent : std::uint8_t {
     case Errc::unavailable:
     case Errc::cluster_mismatch:
     case Errc::member_mismatch:
-    case Errc::store_mismatch:
     case Errc::protocol_mismatch:
     case Errc::malformed:
     case Errc::message_too_large:

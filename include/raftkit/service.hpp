@@ -61,7 +61,8 @@ class Replica {
   /// is harmless. After any other error it is never applied.
   ///
   /// Errors:
-  /// - commit_unknown: The command was sent, and its result has not arrived in time.
+  /// - commit_unknown: The command was sent, and its result has not arrived in time, or is too
+  ///   large for a message from another host.
   /// - proposal_dropped: No leader took the command in time.
   /// - no_leader: The group had no leader until the time was up.
   /// - overloaded: Too many commands or bytes are waiting. Try again later.
@@ -89,14 +90,15 @@ class Replica {
   ///     if (const auto sum = replica.query(Bytes::copy_of("sum"))) std::cout << sum->view();
   ///
   /// Errors:
-  /// - The error that answer_query() returns. It is not_supported if the state machine lacks that
-  ///   function.
+  /// - The error that answer_query() returns, if its code is an Errc. It is not_supported if the
+  ///   state machine lacks that function.
+  /// - query_refused: answer_query() has returned an error of another category.
   /// - state_machine_failed: answer_query() has thrown.
   /// - no_leader: The group had no leader until the time was up.
   /// - timed_out: No quorum confirmed the read in time, or the replica did not catch up in time.
   /// - overloaded: Too many reads are waiting. Try again later.
-  /// - command_too_large, message_too_large: The question or the answer is too large for another
-  ///   host.
+  /// - command_too_large: The question is too large for a message.
+  /// - message_too_large: The answer is too large for a message, and comes from another host.
   /// - damaged: The replica is not healthy (NodeStatus::health).
   /// - is_witness: The replica is a witness.
   /// - not_found: The placed cluster does not have the group.
@@ -709,10 +711,11 @@ struct ServiceOptions {
   std::function<void(const Error&)> on_failure = {};
   /// The service calls this whenever Node::subscribe() would, for the replicas of all groups.
   std::function<void(const NodeStatus&)> on_status = {};
-  /// The options of the sessions that Replica::propose() opens. With PlacementOptions, commands
-  /// wait up to HostOptions::max_held_bytes instead of `max_waiting_bytes`.
+  /// The options of the sessions that Replica::propose() opens, one for each group. All calls
+  /// that wait in a Service also share HostOptions::max_held_bytes.
   SessionClientOptions sessions = {
-      .session = {.max_unanswered = 1024, .max_answer_bytes = std::uint64_t{16} << 20}};
+      .session = {.max_unanswered = 1024, .max_answer_bytes = std::uint64_t{16} << 20},
+      .max_waiting_bytes = std::size_t{256} << 20};
   /// The service calls this once for each term in which a replica here leads its group, when the
   /// replica has applied all commands of earlier leaders. It runs on a thread of its own, and may
   /// block until the token asks it to stop. That happens when the leadership or the Service ends.
@@ -960,7 +963,7 @@ class Service : public Replica {
   /// - already_exists: A group has a voter on each host of `to`.
   /// - is_witness: This host has only a witness of a group, so call another host.
   /// - Those of move_replica().
-  /// - not_supported: This Service is a member, and not a host.
+  /// - not_supported: This Service is a member, or has PlacementOptions and so needs retire().
   template <class Done = detail::Wait>
   [[nodiscard]] auto drain(NodeId from,
                            std::vector<Member> to,

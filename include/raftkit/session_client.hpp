@@ -20,13 +20,6 @@
 
 namespace raftkit {
 
-namespace serving {
-class RunningService;
-}
-namespace runtime {
-class WaitingRoom;
-}
-
 /// An open session. Proposes through one node, whose state machine must be a SessionStateMachine,
 /// or use StoredSessions, on all members. What this node cannot take now, or may have taken, is
 /// proposed again under the same number until it is answered.
@@ -177,13 +170,8 @@ class Session {
   [[nodiscard]] SessionId id() const;
 
  private:
-  friend class serving::RunningService;
   class Impl;
   explicit Session(std::shared_ptr<Impl> impl);
-  Session(Node& node,
-          std::shared_ptr<ClusterClock> clock,
-          const SessionClientOptions& options,
-          std::shared_ptr<runtime::WaitingRoom> room);
 
   [[nodiscard]] static boost::asio::any_io_executor executor_of(const Node& node);
   [[nodiscard]] static boost::asio::any_io_executor executor_of(const std::shared_ptr<Impl>& impl);

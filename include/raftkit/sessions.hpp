@@ -269,7 +269,7 @@ struct SessionClientOptions {
   std::chrono::milliseconds retry_for{30'000};
   /// In a session that opens itself, commands beyond SessionOptions::max_unanswered wait instead of
   /// failing with `overloaded`, while they take less memory than this. Each counts its size and 512
-  /// bytes. In a Service, the bound holds for all groups together. With 0, no command waits.
+  /// bytes. In a Service, each group has such a session. With 0, no command waits.
   std::size_t max_waiting_bytes = std::size_t{64} << 20;
 
   /// Checks the options, and changes none.

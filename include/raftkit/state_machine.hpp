@@ -142,8 +142,8 @@ class StateMachine {
   [[nodiscard]] virtual Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta);
 
   /// Answers Replica::query() and Replica::watch(), which may come from another host. It runs as a
-  /// linearizable read, and its error goes to the caller. ClusterClock::now() of the sessions'
-  /// clock tells it the cluster time.
+  /// linearizable read, and its error goes to the caller: one of the application's own category
+  /// as query_refused. ClusterClock::now() of the sessions' clock tells it the cluster time.
   ///
   ///     Result<Bytes> answer_query(const Bytes&) const override {
   ///       return Bytes::copy_of(std::to_string(sum));

@@ -6,7 +6,7 @@ endif()
 set(placement cluster_backup)
 set(control control explain listener local_socket local_socket_posix lock_holder_posix logbook operation operation_group operation_host
             operation_member operations own_metrics protocol readiness show status_page status_port table target tool_disk vitals)
-set(service leader_work renewed_machine replica running_service service service_calls service_cluster standard_input)
+set(service leader_work renewed_machine replica replica_calls running_service service service_calls service_cluster standard_input)
 foreach(layer IN ITEMS placement control service)
   list(TRANSFORM ${layer} REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/${layer}/\\0.cpp")
 endforeach()

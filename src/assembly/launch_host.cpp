@@ -243,6 +243,8 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
 
     NodeOptions limits;
     limits.max_command_bytes = options_.max_command_bytes;
+    limits.self = {.id = identity_->member, .store = identity_->store};
+    if (auto valid = limits.validate(); !valid) return valid;
     auto tcp = options_.transport ? TransportFactory(options_.transport) : transport(limits);
     if (!tcp) return std::move(tcp).error();
     transport_ = *std::move(tcp);

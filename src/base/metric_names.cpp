@@ -111,8 +111,26 @@ std::string help(HistogramMetric histogram) {
       return "Time that the state machine took to apply a batch of commands, in seconds.";
     case HistogramMetric::snapshot_save:
       return "Time taken to save a snapshot, in seconds.";
+    case HistogramMetric::propose_done:
+    case HistogramMetric::propose_failed:
+    case HistogramMetric::propose_unknown:
+    case HistogramMetric::query_done:
+    case HistogramMetric::query_failed:
+    case HistogramMetric::read_done:
+    case HistogramMetric::read_failed:
+      return "Latency of the calls of a Service, in seconds.";
   }
   return {};
+}
+
+/// The calls share one histogram, whose labels are the two words of their enumerators.
+MetricName name_of_call(const std::string& prefix, HistogramMetric call) {
+  const std::string_view words = to_string(call);
+  const std::size_t gap = words.find('_');
+  return {prefix + "_raft_call_seconds",
+          help(call),
+          {{"kind", std::string(words.substr(0, gap))},
+           {"outcome", std::string(words.substr(gap + 1))}}};
 }
 
 }  // namespace
@@ -126,8 +144,11 @@ RaftMetricNames raft_metric_names(const std::string& prefix) {
     names.counters[counter] = named(counter, "_total");
   for (const GaugeMetric gauge : kGaugeMetrics)
     names.gauges[gauge] = named(gauge, "");
-  for (const HistogramMetric histogram : kHistogramMetrics)
-    names.histograms[histogram] = named(histogram, "_seconds");
+  for (const HistogramMetric histogram : kHistogramMetrics) {
+    names.histograms[histogram] = histogram < HistogramMetric::propose_done
+                                      ? named(histogram, "_seconds")
+                                      : name_of_call(prefix, histogram);
+  }
   for (const HostGaugeMetric gauge : kHostGaugeMetrics)
     names.host_gauges[gauge] = {prefix + "_raft_host_" + std::string(to_string(gauge)),
                                 help(gauge)};

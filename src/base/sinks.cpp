@@ -127,6 +127,20 @@ std::string_view to_string(HistogramMetric histogram) {
       return "apply";
     case HistogramMetric::snapshot_save:
       return "snapshot_save";
+    case HistogramMetric::propose_done:
+      return "propose_done";
+    case HistogramMetric::propose_failed:
+      return "propose_failed";
+    case HistogramMetric::propose_unknown:
+      return "propose_unknown";
+    case HistogramMetric::query_done:
+      return "query_done";
+    case HistogramMetric::query_failed:
+      return "query_failed";
+    case HistogramMetric::read_done:
+      return "read_done";
+    case HistogramMetric::read_failed:
+      return "read_failed";
   }
   return "unknown";
 }

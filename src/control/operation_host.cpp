@@ -49,8 +49,6 @@ Operation::Outcome Operation::drain() {
   if (auto is_host = check_host(); !is_host) return std::move(is_host).error();
   const auto hosts = hosts_from(1);
   if (!hosts) return hosts.error();
-  if (view_.placement)
-    return Error(Errc::not_supported, "the cluster would move the replicas back: use retire");
   const auto drained = call([&](auto token) {
     target_.host->drain(hosts->front().id,
                         {std::next(hosts->begin()), hosts->end()},
@@ -141,8 +139,7 @@ Operation::Outcome Operation::add_group() {
 
 Operation::Outcome Operation::remove_group() {
   if (!request_.group) return check_group().error();
-  if (group() == kHostListGroup)
-    return Error(Errc::invalid_argument, "the cluster needs its list of hosts");
+  if (group() == kHostListGroup) return change_list({.removed = {group()}}).error();
   if (view_.list->is_removed(group()))
     return done({}, "The cluster has removed " + describe({group()}) + " already.");
   if (auto known = check_group(); !known && !request_.is_confirmed) return std::move(known).error();

@@ -55,9 +55,10 @@ constexpr auto kKinds = std::to_array<Kind>({
     {"files_set_aside", warning, "old replicas in member/set-aside take disk space that the groups need", "Move those files off the disk."},
     {"timer_overdue", warning, "", "Check that the timed command clears its deadline, and that the group's level allows the command's version."},
     {"job_overdue", warning, "", "Let while_leading return when its token asks for that. To end the call, kill the host and start it again."},
+    {"replica_held", warning, "", "The host can neither erase nor start the replica meanwhile. Wait for the backup, or let the program release the replica."},
 });
 // clang-format on
-static_assert(kKinds.size() == static_cast<std::size_t>(Code::job_overdue) + 1);
+static_assert(kKinds.size() == static_cast<std::size_t>(Code::replica_held) + 1);
 
 }  // namespace
 

@@ -66,6 +66,7 @@ enum class Code : std::uint8_t {
   files_set_aside,
   timer_overdue,
   job_overdue,
+  replica_held,
 };
 
 struct Kind {

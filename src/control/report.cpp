@@ -110,6 +110,29 @@ void add_host(HostReport& report, runtime::GroupManager& host) {
   }
 }
 
+void add_holders(HostReport& report,
+                 runtime::GroupManager& host,
+                 const placement::Placement* cluster) {
+  struct Held {
+    std::vector<GroupId> groups;
+    std::uint64_t ticks = 0;
+  };
+  std::map<std::string_view, Held> by_holder;
+  for (const auto& [group, ticks] : host.held_replicas()) {
+    const bool is_backup = cluster != nullptr && cluster->is_read_by_backup(group);
+    Held& held = by_holder[is_backup ? "a backup of the cluster"
+                                     : "the program, with a Node, a captured state or a backup,"];
+    held.groups.push_back(group);
+    held.ticks = std::max(held.ticks, ticks);
+  }
+  for (const auto& [holder, held] : by_holder) {
+    report.details.findings.push_back(
+        {Code::replica_held,
+         std::string(holder) + " holds the stopped replica of " + describe(held.groups),
+         seconds_in(host.engine(), held.ticks)});
+  }
+}
+
 void add_timers(HostReport& report, runtime::Engine& engine) {
   std::vector<GroupId> late;
   std::uint64_t longest = 0;
@@ -172,7 +195,9 @@ HostReport report_of(runtime::Engine& engine,
   const hub::Links& links = engine.hub().links();
   if (const auto& clone = links.clone(); clone && seconds_in(engine, links.now() - clone->at) < 600)
     findings.push_back({Code::host_cloned, clone->refusal.error.message()});
-  if (host != nullptr) add_host(report, *host);
+  if (host == nullptr) return report;
+  add_host(report, *host);
+  add_holders(report, *host, cluster);
   return report;
 }
 

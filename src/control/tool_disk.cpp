@@ -4,6 +4,13 @@
 
 namespace raftkit::control {
 
+namespace {
+
+constexpr const char* kHasHung =
+    "raftkit-ctl or its disk has not answered for too long, so the member has given up";
+
+}  // namespace
+
 class ToolDisk::File final : public storage::WritableFile, public storage::ReadableFile {
  public:
   File(ToolDisk& disk, std::string path, std::uint64_t size)
@@ -41,10 +48,17 @@ Result<FileAnswer> ToolDisk::ask(FileCall call) {
   const detail::Awaited<FileAnswer> answer;
   {
     const std::lock_guard lock(mutex_);
+    if (has_hung_) return Error(Errc::timed_out, kHasHung);
     awaited_ = answer;
   }
+  const bool is_sync = call.kind == Kind::sync || call.kind == Kind::sync_directory;
   send_({Reply::Kind::file, {}, std::move(call)});
-  return answer.wait(stop_);
+  auto given = answer.wait(stop_, std::chrono::minutes(is_sync ? 30 : 1));
+  if (given || given.error() != Errc::timed_out || !given.error().detail().empty()) return given;
+  // A late answer would be taken for that of the next call.
+  const std::lock_guard lock(mutex_);
+  has_hung_ = true;
+  return Error(Errc::timed_out, kHasHung);
 }
 
 Result<void> ToolDisk::run(FileCall call) {

@@ -54,8 +54,9 @@ class ToolDisk final : public storage::Disk {
 
   const std::function<void(const Reply&)> send_;
   std::stop_token stop_;
-  std::mutex mutex_;  // guards awaited_
+  std::mutex mutex_;  // guards what follows
   detail::Awaited<FileAnswer> awaited_;
+  bool has_hung_ = false;
 };
 
 }  // namespace raftkit::control

@@ -36,10 +36,12 @@ class FetchedState final : public SnapshotSource {
   FetchedState(Placement& cluster,
                GroupId group,
                const ClusterCut::Part& part,
-               std::stop_token stop)
+               std::stop_token stop,
+               std::function<void()> on_progress)
       : cluster_(cluster),
         group_(group),
         stop_(std::move(stop)),
+        on_progress_(std::move(on_progress)),
         host_(part.host),
         piece_(StatePiece{part.stream, {}}) {
     fetch();
@@ -68,7 +70,11 @@ class FetchedState final : public SnapshotSource {
         host_, {group_, piece_->stream}, [fetched](NodeId asked, Result<StatePiece> piece) {
           fetched(Fetched(asked, std::move(piece)));
         });
-    const auto given = fetched.wait(stop_);
+    Result<Fetched> given = Errc::timed_out;
+    while (!given && given.error() == Errc::timed_out) {
+      on_progress_();
+      given = fetched.wait(stop_, cluster_.election_timeout());
+    }
     std::tie(host_, piece_) = given ? *given : Fetched({}, given.error());
     if (!piece_) return;
     Membership members;
@@ -84,6 +90,7 @@ class FetchedState final : public SnapshotSource {
   Placement& cluster_;
   GroupId group_;
   std::stop_token stop_;
+  std::function<void()> on_progress_;
   NodeId host_;
   SnapshotMeta meta_;
   Result<StatePiece> piece_;
@@ -196,9 +203,16 @@ class ClusterBackup {
     if (manifest.hashes.empty()) return Error(Errc::unavailable, "the cluster has no groups");
     const auto cut = options_.may_be_torn ? ClusterCutPtr() : take_cut(manifest);
     if (!cut) return cut.error();
-    auto done = write(manifest, cut->get());
+    cut_ = *cut;
+    auto done = write(manifest, cut_.get());
+    cut_.reset();
+    idle_timeouts_ *= 2;  // One sync of a slow disk may have taken too long.
     tidy_up(disk_, directory_);
     return done;
+  }
+
+  void keep_cut() const {
+    if (cut_ != nullptr) cluster_.keep(cut_, idle_timeouts_);
   }
 
   Result<ClusterCutPtr> take_cut(const Manifest& before) {
@@ -245,12 +259,13 @@ class ClusterBackup {
     const auto count = [this](const BackupProgress& own) {
       if (options_.progress) options_.progress({earlier_bytes_ + own.done_bytes});
     };
-    FetchedState state(cluster_, group, part, stop_);
+    FetchedState state(cluster_, group, part, stop_, [this] { keep_cut(); });
     const auto written = write_backup(state, unnamed, {&disk_, count});
     // The next cut would most likely ask the same replica.
     may_retry_ = state.may_retry() &&
                  (options_.may_be_torn || written.error() != Errc::state_machine_failed);
-    const auto hash = written ? hash_of_file(disk_, unnamed) : written.error();
+    const auto hash =
+        written ? hash_of_file(disk_, unnamed, [this] { keep_cut(); }) : written.error();
     if (!hash) return hash.error();
     earlier_bytes_ += written->content_bytes;
     manifest.hashes.at(group) = *hash;
@@ -263,6 +278,8 @@ class ClusterBackup {
   const std::stop_token stop_;
   storage::Disk& disk_ = options_.disk == nullptr ? storage::posix_disk() : *options_.disk;
   ListedBy listed_by_ = ListedBy::quorum;
+  ClusterCutPtr cut_;
+  std::uint64_t idle_timeouts_ = 60;  // after which the hosts let go of the cut
   std::uint64_t earlier_bytes_ = 0;
   bool may_retry_ = false;  // after the last error
 };
@@ -328,7 +345,9 @@ Result<void> Manifest::verify(storage::Disk& disk,
                path + " is damaged, or belongs to another group or backup: copy it again");
 }
 
-Result<std::string> hash_of_file(storage::Disk& disk, const std::string& path) {
+Result<std::string> hash_of_file(storage::Disk& disk,
+                                 const std::string& path,
+                                 const std::function<void()>& on_read) {
   const auto file = disk.open_readable(path);
   if (!file) return file.error();
   std::vector<std::byte> buffer(std::size_t{1} << 20);
@@ -337,6 +356,7 @@ Result<std::string> hash_of_file(storage::Disk& disk, const std::string& path) {
     const auto count = (*file)->read_at(offset, buffer);
     if (!count) return count.error();
     offset += *count;
+    on_read();
     return std::span(buffer).first(*count);
   });
   if (!hash) return hash.error();

@@ -43,7 +43,8 @@ struct Manifest {
 };
 
 /// Returns the hash by which a manifest names the file. Errors: those of Disk.
-[[nodiscard]] Result<std::string> hash_of_file(storage::Disk& disk, const std::string& path);
+[[nodiscard]] Result<std::string> hash_of_file(
+    storage::Disk& disk, const std::string& path, const std::function<void()>& on_read = [] {});
 
 /// Errors: those of Disk.
 [[nodiscard]] Result<void> write_saved_hosts(storage::Disk& disk,

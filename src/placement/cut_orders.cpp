@@ -101,11 +101,18 @@ void CutOrders::tell(const std::vector<NodeId>& hosts, const CutRequest& request
   }
 }
 
+void CutOrders::keep(const ClusterCutPtr& cut, std::uint64_t timeouts) {
+  for (auto& [id, ordered] : ordered_) {
+    if (ordered.cut.lock() == cut) ordered.ends_at = site_.now() + timeouts * site_.timeout_ticks();
+  }
+}
+
 void CutOrders::tick() {
   const bool renews = site_.now() % (CutKeeper::kKeptTimeouts / 6 * site_.timeout_ticks()) == 0;
   std::erase_if(ordered_, [&](const auto& each) {
     const auto& [id, ordered] = each;
-    const bool is_over = ordered.cut.expired() || site_.is_stopping();
+    const bool is_over = ordered.cut.expired() || site_.is_stopping() ||
+                         (ordered.ends_at && site_.now() >= *ordered.ends_at);
     if (is_over || renews)
       tell(ordered.hosts, {id, is_over ? CutRequest::Step::drop : CutRequest::Step::renew});
     return is_over;

@@ -5,7 +5,7 @@
 
 namespace raftkit::placement {
 
-/// The hosts keep the groups' states for as long as it exists.
+/// The hosts keep the groups' states for as long as it exists, and its reader makes progress.
 using ClusterCutPtr = std::shared_ptr<const ClusterCut>;
 
 /// Owner: the engine's strand.
@@ -17,6 +17,8 @@ class CutOrders {
 
   /// Makes one attempt.
   void order(std::set<GroupId> groups, Done done);
+  /// As in Placement.
+  void keep(const ClusterCutPtr& cut, std::uint64_t timeouts);
   /// Renews the cuts that are in use, and drops the others.
   void tick();
 
@@ -26,6 +28,7 @@ class CutOrders {
   struct Ordered {
     std::weak_ptr<ClusterCut> cut;
     std::vector<NodeId> hosts;
+    std::optional<std::uint64_t> ends_at = {};  // in ticks
   };
 
   void on_held(const AttemptPtr& attempt, const Result<ClusterCut>& held);

@@ -16,9 +16,11 @@ Errc errc_of(error_code code) {
   return code ? driver::code_of(code) : Errc{};
 }
 
-LocalCalls::Done replying(runtime::HostRequests::Reply reply) {
-  return [reply = std::move(reply)](const Outcome& outcome) mutable {
-    reply(base::encode_record(outcome));
+/// `limit` is that of a message, or 0.
+LocalCalls::Done replying(runtime::HostRequests::Reply reply, std::size_t limit) {
+  return [reply = std::move(reply), limit](const Outcome& outcome) mutable {
+    const bool fits = limit == 0 || outcome.result.size() <= limit;
+    reply(fits ? Result<Bytes>(base::encode_record(outcome)) : Errc::message_too_large);
   };
 }
 
@@ -65,27 +67,69 @@ class LocalCalls::Held final : public detail::Call {
   bool is_begun_ = false;
 };
 
+/// Stands for a caller on another host. Thread-safe.
+class LocalCalls::RemoteCaller final : public detail::Call {
+ public:
+  [[nodiscard]] bool begin() override { return !has_ended(); }
+  void take_back() override {}
+  /// Work that has not begun is given back while earlier answers for that host wait for room.
+  [[nodiscard]] bool has_ended() const override { return has_left || *is_congested; }
+
+  NodeId host;
+  std::optional<std::uint64_t> number;
+  std::chrono::nanoseconds deadline = std::chrono::nanoseconds::max();
+  std::shared_ptr<const std::atomic<bool>> is_congested;
+  std::atomic<bool> has_left = false;
+};
+
 void LocalCalls::serve() {
   using Reply = runtime::HostRequests::Reply;
-  for (const auto topic : {runtime::Topic::propose, runtime::Topic::query}) {
-    site_.requests().serve(topic, [this, topic](NodeId, const Bytes& request, Reply reply) {
+  using runtime::Topic;
+  for (const auto topic : {Topic::propose, Topic::query, Topic::leader}) {
+    site_.requests().serve(topic, [this, topic](NodeId from, const Bytes& request, Reply reply) {
       const auto call = base::decode_record<GroupCall>(request);
-      if (!call) return reply(call.error());
-      const auto group = site_.running(call->group);
-      if (group != nullptr && call->history.supersedes(history_of(group->replica().driver())))
-        return replying(std::move(reply))({Errc::no_leader});
-      if (topic == runtime::Topic::query)
-        return query(call->group, call->payload, replying(std::move(reply)));
-      const auto inner = decode_session_request(call->payload);
-      if (!inner) return reply(inner.error());
-      const std::chrono::milliseconds patience(call->patience_milliseconds);
-      propose(call->group, inner->request, {.patience = patience}, replying(std::move(reply)));
+      call ? take(topic, from, *call, replying(std::move(reply), site_.max_message_bytes()))
+           : reply(call.error());
     });
   }
-  site_.requests().serve(runtime::Topic::leader, [this](NodeId, const Bytes& request, Reply reply) {
-    const auto call = base::decode_record<GroupCall>(request);
-    replying(std::move(reply))({.leader = call ? leader_of(call->group) : NodeId()});
+  site_.requests().serve(Topic::withdrawal, [this](NodeId from, const Bytes& request, Reply) {
+    withdraw(from, base::decode_record<Withdrawal>(request).value_or(Withdrawal()));
   });
+}
+
+void LocalCalls::take(runtime::Topic topic, NodeId from, const GroupCall& call, Done done) {
+  using std::chrono::milliseconds;
+  if (topic == runtime::Topic::leader) return done({.leader = leader_of(call.group)});
+  const auto group = site_.running(call.group);
+  if (group != nullptr && call.history.supersedes(history_of(group->replica().driver())))
+    return done({Errc::no_leader});
+  const auto caller = std::make_shared<RemoteCaller>();
+  caller->host = from;
+  caller->number = call.number;
+  caller->is_congested = site_.requests().congestion_of(from);
+  if (*caller->is_congested) return done({Errc::overloaded});
+  constexpr std::uint64_t longest_timeout = milliseconds(std::chrono::days(1)).count();
+  if (call.timeout_milliseconds.value_or(longest_timeout) < longest_timeout)
+    caller->deadline = site_.clock() + milliseconds(*call.timeout_milliseconds);
+  remote_.push_back(caller);
+  if (topic == runtime::Topic::query)
+    return query(call.group, call.payload, caller, std::move(done));
+  const auto inner = decode_session_request(call.payload);
+  if (!inner) return done({driver::code_of(inner.error())});
+  propose(call.group,
+          inner->request,
+          {.patience = milliseconds(call.patience_milliseconds), .call = caller},
+          std::move(done));
+}
+
+void LocalCalls::withdraw(NodeId from, Withdrawal withdrawal) {
+  std::ranges::sort(withdrawal.numbers);
+  for (const std::weak_ptr<RemoteCaller>& each : remote_) {
+    const auto caller = each.lock();
+    if (caller != nullptr && caller->host == from && caller->number &&
+        std::ranges::binary_search(withdrawal.numbers, *caller->number))
+      caller->has_left = true;
+  }
 }
 
 // --- which calls a replica takes and keeps
@@ -122,6 +166,13 @@ std::shared_ptr<LocalCalls::Held> LocalCalls::hold(runtime::Group& group, Done d
 }
 
 void LocalCalls::tick() {
+  std::erase_if(remote_, [this, now = site_.clock()](const std::weak_ptr<RemoteCaller>& each) {
+    const auto caller = each.lock();
+    if (caller == nullptr) return true;
+    if (now >= caller->deadline || !site_.requests().can_reach(caller->host))
+      caller->has_left = true;
+    return caller->has_left.load();
+  });
   for (const std::weak_ptr<Held>& each : std::exchange(held_, {})) {
     const auto call = each.lock();
     const auto group = call == nullptr || !call->done ? nullptr : call->group.lock();
@@ -156,13 +207,16 @@ void LocalCalls::propose(GroupId id,
   const auto* numbered = std::get_if<SessionCommand>(&request);
   const bool is_plain = clock == nullptr;
   const bool needs_sessions = numbered == nullptr ? !std::holds_alternative<OpenSession>(request)
-                                                  : numbered->session != kNoSession;
+                                                  : numbered->session != runtime::kNoSession;
   if (is_plain && needs_sessions) return done({Errc::invalid_argument});
   if (is_plain && numbered == nullptr)
-    return done({{},
-                 sessions::encode_answer({SessionStatus::opened, Index{kNoSession.value}, {}}),
-                 {},
-                 leader_of(id)});
+    return done(
+        {{},
+         sessions::encode_answer({SessionStatus::opened, Index{runtime::kNoSession.value}, {}}),
+         {},
+         leader_of(id)});
+  if (!runtime::check_command_size(request, group->max_command_bytes()))
+    return done({Errc::command_too_large});
   // The log keeps a copy, because the router counts the caller's bytes until they are released.
   auto command = is_plain ? Bytes::copy_of(numbered->command.view())
                           : encode_session_request(request, clock->now());
@@ -204,34 +258,25 @@ driver::ProposeHandler LocalCalls::answering(std::shared_ptr<Held> call) {
   };
 }
 
-void LocalCalls::query(GroupId id, const Bytes& query, Done done) {
+void LocalCalls::query(GroupId id,
+                       const Bytes& question,
+                       const detail::CallPtr& caller,
+                       Done done) {
   const auto group = usable(id);
   if (group == nullptr) return done(refusal_of(id));
   const auto call = hold(*group, std::move(done));
-  const auto outcome = std::make_shared<Outcome>();
-  const auto answer = std::make_shared<detail::Completion<error_code>>(
-      site_.back_in_strand<error_code>([this, id, outcome, call](error_code failed) {
-        if (failed) return call->done({errc_of(failed)});
-        outcome->leader = leader_of(id);
-        call->done(std::move(*outcome));
+  const auto answer = std::make_shared<detail::Completion<Result<Bytes>>>(
+      site_.back_in_strand<Result<Bytes>>([this, id, call](const Result<Bytes>& given) {
+        if (given) return call->done({{}, *given, {}, leader_of(id)});
+        const Error& error = given.error();
+        call->done({.error = driver::code_of(error),
+                    .result = Bytes::copy_of(error.detail()),
+                    .leader = leader_of(id),
+                    .is_final = !error.detail().empty() && error != Errc::damaged});
       }));
-  const auto look =
-      [outcome, query, &machine = group->state_machine()](const ReadPosition& position) {
-        const auto seen =
-            base::no_throw(Errc::state_machine_failed, [&] { return machine.answer_query(query); });
-        if (!seen && seen.error() == Errc::damaged) throw StateDamaged(seen.error().message());
-        *outcome = seen ? Outcome{{}, *seen, position.applied}
-                        : Outcome{driver::code_of(seen.error()),
-                                  Bytes::copy_of(seen.error().message()),
-                                  {},
-                                  {},
-                                  true};
-      };
-  const auto read = std::make_shared<runtime::StateRead>(
-      look, [answer](error_code failed) { (*answer)(failed); }, runtime::StateRead::Kind::query);
-  call->read = read;
   call->is_query = true;
-  group->read_state(read, call);
+  call->read = group->query(
+      question, caller, [answer](Result<Bytes> given) { (*answer)(std::move(given)); });
 }
 
 }  // namespace raftkit::placement

@@ -9,10 +9,6 @@
 
 namespace raftkit::placement {
 
-/// A state machine without sessions answers OpenSession with this ID. Its commands are then
-/// proposed as they are, and not repeated if they may have been applied.
-inline constexpr SessionId kNoSession{~std::uint64_t{0}};
-
 /// A replica takes calls while it is current or leads, and otherwise gives back those that it has
 /// not begun. It gives back a command that may be in the log only if it stands still. The router
 /// then asks another replica. Owner: the engine's strand.
@@ -33,18 +29,22 @@ class LocalCalls {
                const SessionRequest& request,
                const runtime::SessionRoute::Terms& terms,
                Done done);
-  void query(GroupId id, const Bytes& query, Done done);
+  void query(GroupId id, const Bytes& question, const detail::CallPtr& caller, Done done);
   void tick();
 
  private:
   class Held;
+  class RemoteCaller;
 
+  void take(runtime::Topic topic, NodeId from, const GroupCall& call, Done done);
+  void withdraw(NodeId from, Withdrawal withdrawal);
   [[nodiscard]] Outcome refusal_of(GroupId id) const;
   [[nodiscard]] std::shared_ptr<Held> hold(runtime::Group& group, Done done);
   [[nodiscard]] driver::ProposeHandler answering(std::shared_ptr<Held> call);
 
   Site& site_;
   std::deque<std::weak_ptr<Held>> held_;  // The replicas bound their number.
+  std::vector<std::weak_ptr<RemoteCaller>> remote_;
 };
 
 }  // namespace raftkit::placement

@@ -216,19 +216,30 @@ struct GroupCall {
   History history = {};     ///< in the caller's list, which may be newer than the receiver's
   std::uint8_t unused = 0;  ///< It keeps the numbers of the later fields.
   std::uint64_t patience_milliseconds = 0;  ///< for which the caller would repeat a proposal
+  std::optional<bool> retired = {};         ///< It keeps the number 6 from being used again.
+  std::optional<std::uint64_t> timeout_milliseconds = {};  ///< after which the caller has left
+  std::optional<std::uint64_t> number = {};  ///< for a Withdrawal, if the caller can leave
 
-  static auto fields(auto& self) {  // Never reuse the number 6.
-    return std::tie(
-        self.group, self.payload, self.history, self.unused, self.patience_milliseconds);
+  static auto fields(auto& self) {
+    auto& [group, payload, history, unused, patience, retired, timeout, number] = self;
+    return std::tie(group, payload, history, unused, patience, retired, timeout, number);
   }
+};
+
+/// The callers of these GroupCalls have left.
+struct Withdrawal {
+  std::vector<std::uint64_t> numbers;
+
+  static auto fields(auto& self) { return std::tie(self.numbers); }
 };
 
 struct Outcome {
   Errc error = {};
   Bytes result = {};  ///< or the message of a final error
   Index index = {};
-  NodeId leader = {};     ///< the host that should be asked next time
-  bool is_final = false;  ///< The error is the application's, so every replica would give it.
+  NodeId leader = {};      ///< the host that should be asked next time
+  bool is_final = false;   ///< The error is the application's, so every replica would give it.
+  bool is_unsent = false;  ///< The call has not left this host. It is not on the wire.
 
   static auto fields(auto& self) {  // Never reuse the number 6.
     return std::tie(self.error, self.result, self.index, self.leader, self.is_final);

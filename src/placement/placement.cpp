@@ -23,6 +23,10 @@ Result<void> check_effect(const ListChange& change, const HostList& list) {
       return Error(Errc::not_found,
                    "the cluster has no group " + std::to_string(id.value) + ", so none is removed");
   }
+  for (const auto& [id, is_retired] : change.retired) {
+    if (!list.hosts.contains(id))
+      return Error(Errc::peer_not_found, "the cluster has no host " + to_string(id));
+  }
   return {};
 }
 
@@ -226,51 +230,22 @@ void Placement::hold_level(std::optional<std::uint32_t> level) {
   });
 }
 
-void Placement::propose(GroupId group,
-                        Bytes command,
-                        const SessionClientOptions& options,
-                        runtime::SessionRoute::Done done) {
-  const auto version = site_.version_of(group, command);
-  site_.in_strand([this,
-                   group,
-                   command = std::move(command),
-                   version,
-                   options,
-                   done = std::move(done)]() mutable {
-    router_.propose(group, command, version, options, std::move(done));
+void Placement::watch(runtime::WatchCall call, std::chrono::milliseconds retry_for) {
+  site_.in_strand([this, call = std::move(call), retry_for]() mutable {
+    watches_.add(std::move(call), retry_for);
   });
 }
 
-void Placement::query(GroupId group, Bytes query, Router::QueryLimits limits, Router::Answer done) {
-  site_.in_strand(
-      [this, group, query = std::move(query), limits, done = std::move(done)]() mutable {
-        router_.query(group, query, limits, std::move(done));
-      });
-}
-
-void Placement::forward(GroupId group,
-                        SessionRequest request,
-                        std::chrono::milliseconds retry_for,
-                        runtime::SessionRoute::Done done) {
-  site_.in_strand(
-      [this, group, request = std::move(request), retry_for, done = std::move(done)]() mutable {
-        router_.forward(group, std::move(request), retry_for, std::move(done));
-      });
-}
-
-void Placement::watch(runtime::WatchCall call, Router::QueryLimits limits) {
-  site_.in_strand(
-      [this, call = std::move(call), limits]() mutable { watches_.add(std::move(call), limits); });
-}
-
 void Placement::change(const ListChange& change, detail::Completion<Result<void>> done) {
+  if (std::ranges::contains(change.removed, kHostListGroup))
+    return done(Error(Errc::invalid_argument, "the cluster needs its list of hosts"));
   const SessionClientOptions options;
   auto fetch_list = [this, options, change, done = std::move(done)](error_code failed,
                                                                     const ProposeResult&) mutable {
     if (failed) return done(Error(failed, "the list of hosts: " + failed.message()));
     router_.query(kHostListGroup,
                   {},
-                  {options.retry_for},
+                  options.retry_for,
                   site_.back_in_strand<Result<Bytes>>([this, change, done = std::move(done)](
                                                           const Result<Bytes>& list) mutable {
                     site_.adopt(list);
@@ -284,13 +259,17 @@ void Placement::change(const ListChange& change, detail::Completion<Result<void>
   const Bytes command = base::encode_record(change);
   auto committed = site_.back_in_strand<error_code, ProposeResult>(std::move(fetch_list));
   command.empty() ? committed({}, {})
-                  : propose(kHostListGroup, command, options, std::move(committed));
+                  : router_.propose(kHostListGroup, command, options, std::move(committed));
 }
 
 void Placement::cut(std::set<GroupId> groups, CutOrders::Done done) {
   site_.in_strand([this, groups = std::move(groups), done = std::move(done)]() mutable {
     ordered_cuts_.order(std::move(groups), std::move(done));
   });
+}
+
+void Placement::keep(const ClusterCutPtr& cut, std::uint64_t timeouts) {
+  site_.in_strand([this, cut, timeouts] { ordered_cuts_.keep(cut, timeouts); });
 }
 
 /// The first piece may take long, because the state machine verifies its files for it.

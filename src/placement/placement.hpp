@@ -33,22 +33,16 @@ class Placement final : public runtime::HostLayer {
   [[nodiscard]] std::chrono::milliseconds election_timeout() const {
     return site_.election_timeout();
   }
-  void propose(GroupId group,
-               Bytes command,
-               const SessionClientOptions& options,
-               runtime::SessionRoute::Done done);
-  void forward(GroupId group,
-               SessionRequest request,
-               std::chrono::milliseconds retry_for,
-               runtime::SessionRoute::Done done);
-  void query(GroupId group, Bytes query, Router::QueryLimits limits, Router::Answer done);
-  void watch(runtime::WatchCall call, Router::QueryLimits limits);
+  [[nodiscard]] runtime::Calls& calls() { return router_; }
+  void watch(runtime::WatchCall call, std::chrono::milliseconds retry_for);
   /// Commits the change, and completes when this host knows the new list.
   void change(const ListChange& change, detail::Completion<Result<void>> done);
   /// Has the cluster store or release a hold, and repeats that until it has succeeded.
   void hold_level(std::optional<std::uint32_t> level);
   /// Tries once to cut these groups at one instant. fetch() gives their states.
   void cut(std::set<GroupId> groups, CutOrders::Done done);
+  /// The cut ends unless this is called again within so many election timeouts.
+  void keep(const ClusterCutPtr& cut, std::uint64_t timeouts);
   /// Asks `host` for a piece, or any replica if that is 0. `done` gets the host that was asked.
   void fetch(NodeId host,
              StateRequest request,
@@ -62,7 +56,8 @@ class Placement final : public runtime::HostLayer {
   [[nodiscard]] const PlacementOptions& options() const { return site_.setup().options; }
   [[nodiscard]] const base::Heritage& heritage() const { return site_.setup().heritage; }
 
-  // Only the strand may call these five.
+  // Only the strand may call these six.
+  [[nodiscard]] bool is_read_by_backup(GroupId group) const { return streams_.holds(group); }
   [[nodiscard]] Greeting greeting() const { return founding_.greeting(); }
   /// Returns whether the cluster has listed this host's directory, and a coordinator has polled it.
   [[nodiscard]] bool has_joined() const;

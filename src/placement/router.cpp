@@ -46,10 +46,12 @@ class Router::Route final : public SessionRoute {
   GroupId group_;
 };
 
-Router::Router(Site& site, LocalCalls& local)
-    : site_(site),
-      local_(local),
-      budget_(std::make_shared<runtime::MemoryShares>(site.max_held_bytes())) {}
+struct Router::RepeatedQuery {
+  Query query;
+  Answer done;
+  std::chrono::steady_clock::time_point give_up_at;
+  runtime::Repetition repetition{give_up_at, query.call, runtime::Repetition::kShortestPause};
+};
 
 // --- choosing a host
 
@@ -102,67 +104,58 @@ void Router::ask_for_leader(GroupId group,
                        std::move(answered));
 }
 
-// --- calls
+// --- which calls are taken
+
+/// Only the options of the group's replicas know its limit, and they are slow to find.
+Result<void> Router::check_elsewhere(GroupId group, const SessionRequest& request) const {
+  static const std::size_t usual = NodeOptions().max_command_bytes;
+  if (runtime::check_command_size(request, usual)) return {};
+  return runtime::check_command_size(request, site_.max_command_bytes(group));
+}
 
 Errc Router::refusal_of(GroupId group) const {
-  const HostList& list = site_.list();
   if (group == kHostListGroup) return {};
   if (!site_.objection().empty()) return Errc::invalid_option;
-  const bool is_unknown = list.is_begun && !list.groups.contains(group) &&
-                          !site_.rules().first_groups.contains(group) && !site_.is_stored(group);
-  return is_unknown || list.is_removed(group) ? Errc::not_found : Errc{};
+  return site_.list().is_removed(group) ? Errc::not_found : Errc{};
 }
 
-Result<Bytes> Router::admit(GroupId group, const Bytes& bytes) {
-  constexpr std::size_t bytes_per_call = 1'024;
+Errc Router::refusal_of_new(GroupId group) const {
   if (site_.is_stopping()) return Errc::stopped;
-  if (site_.is_impostor()) return Errc::store_mismatch;
-  if (const Errc refusal = refusal_of(group); refusal != Errc{}) return refusal;
-  if (!budget_->take(group, bytes.size() + bytes_per_call)) return Errc::overloaded;
-  const std::shared_ptr<const void> owner(this, [budget = budget_, group, bytes](const void*) {
-    budget->give_back(group, bytes.size() + bytes_per_call);
-  });
-  return Bytes::aliasing(owner, bytes.span());
+  return site_.is_impostor() ? Errc::store_mismatch : refusal_of(group);
 }
 
-bool Router::has_calls() const {
-  return budget_->is_used();
+bool Router::is_open(GroupId group) const {
+  return refusal_of_new(group) == Errc{} &&
+         (site_.list().groups.contains(group) || site_.rules().first_groups.contains(group) ||
+          group == kHostListGroup || site_.is_stored(group));
 }
 
-void Router::propose(GroupId group,
-                     const Bytes& command,
-                     std::optional<std::uint32_t> version,
-                     const SessionClientOptions& options,
-                     SessionRoute::Done done) {
-  auto admitted = admit(group, command);
-  if (!admitted) return done(admitted.error().code(), {});
-  auto& session = sessions_[group];
-  if (session == nullptr) {
-    runtime::SessionLink link{
-        site_.executor(), site_.strand(), std::make_shared<Route>(*this, group)};
-    session = std::make_shared<runtime::SessionCommands>(
-        std::make_shared<runtime::SessionLink>(link), options, SessionId{0}, room_);
+/// Another host may have added the group a moment ago, so only the newest list can rule it out.
+void Router::open(GroupId group,
+                  const detail::CallPtr& call,
+                  std::chrono::milliseconds retry_for,
+                  Opened then) {
+  if (const Errc refusal = refusal_of_new(group); refusal != Errc{}) return then(refusal);
+  if (is_open(group)) return then({});
+  if (!site_.is_informed()) {
+    return after(0, [this, group, call, retry_for, then = std::move(then)]() mutable {
+      open(group, call, retry_for, std::move(then));
+    });
   }
-  session->propose(*std::move(admitted), version, std::move(done));
+  auto on_list = [this, group, then = std::move(then)](const Result<Bytes>& list) mutable {
+    site_.adopt(list);
+    if (is_open(group)) return then({});
+    if (const Errc refusal = refusal_of_new(group); refusal != Errc{}) return then(refusal);
+    then(list && site_.list().is_begun ? Errc::not_found : Errc::no_leader);
+  };
+  begin_query({kHostListGroup, base::encode_record(site_.list().version), retry_for, call},
+              site_.back_in_strand<Result<Bytes>>(std::move(on_list)));
 }
 
-void Router::forward(GroupId group,
-                     SessionRequest request,
-                     std::chrono::milliseconds retry_for,
-                     SessionRoute::Done done) {
-  const auto encoded = encode_session_request(request, 0);
-  auto admitted = encoded ? admit(group, *encoded) : encoded;
-  if (!admitted) return done(admitted.error().code(), {});
-  const auto link = std::make_shared<runtime::SessionLink>(runtime::SessionLink{
-      site_.executor(), site_.strand(), std::make_shared<Route>(*this, group)});
-  runtime::SessionAttempts attempts{
-      std::move(request), link->route->now() + retry_for, std::nullopt, done.call()};
-  auto answered = [counted = *std::move(admitted), done = std::move(done)](
-                      error_code failed, const SessionAnswer& answer) mutable {
-    if (answer.index.value == kNoSession.value) return done(Errc::invalid_argument, {});
-    done(failed, {answer.index, answer.response});
-  };
-  runtime::attempt(link, std::move(attempts), std::move(answered));
+// --- commands
+
+std::shared_ptr<SessionRoute> Router::route_to(GroupId group) {
+  return std::make_shared<Route>(*this, group);
 }
 
 /// A session may send again at once, so it must not hear of an outcome inside send(), or while the
@@ -187,7 +180,7 @@ void Router::send(GroupId group,
   // The changes of the list may be applied twice.
   const bool may_repeat = group == kHostListGroup ||
                           (numbered == nullptr ? !std::holds_alternative<PlainCommand>(request)
-                                               : numbered->session != kNoSession);
+                                               : numbered->session != runtime::kNoSession);
   auto answered =
       [this, group, host, may_repeat, done = std::move(done)](const Outcome& outcome) mutable {
         learn(group, host, outcome);
@@ -205,69 +198,120 @@ void Router::send(GroupId group,
   if (!encoded) return answered({driver::code_of(encoded.error())});
   if (terms.call != nullptr && !terms.call->begin()) return answered({Errc::proposal_dropped});
   const auto patience = static_cast<std::uint64_t>(terms.patience.count());
-  ask(host, {group, *std::move(encoded), {}, 0, patience}, {}, std::move(answered));
-}
-
-void Router::query(GroupId group, const Bytes& query, const QueryLimits& limits, Answer done) {
-  auto admitted = admit(group, query);
-  if (!admitted) return done(admitted.error());
-  const std::uint64_t attempts = site_.now() + site_.ticks_in(limits.retry_for);
-  attempt_query({group, *std::move(admitted)},
-                {attempts, std::max(attempts, site_.now() + site_.ticks_in(limits.timeout))},
-                std::move(done));
-}
-
-void Router::attempt_query(GroupCall call, Deadlines deadlines, Answer done) {
-  if (is_closed_ || site_.is_stopping() || (done.call() != nullptr && done.call()->has_ended()))
-    return done(Errc::stopped);
-  if (const Errc refusal = refusal_of(call.group); refusal != Errc{} && site_.is_informed())
-    return done(refusal);
-  const NodeId host = pick(call.group);
-  auto answered =
-      [this, call, deadlines, host, done = std::move(done)](const Outcome& outcome) mutable {
-        learn(call.group, host, outcome);
-        if (outcome.error == Errc{}) return done(outcome.result);
-        if (outcome.is_final) return done(Error(outcome.error, std::string(outcome.result.view())));
-        if (site_.now() >= deadlines.attempts)
-          return done(outcome.error == Errc::commit_unknown ? Errc::timed_out : outcome.error);
-        after(0, [this, call, deadlines, done = std::move(done)]() mutable {
-          attempt_query(call, deadlines, std::move(done));
-        });
-      };
-  if (host == NodeId{0}) return answered({Errc::no_leader});
-  if (host == site_.id()) return local_.query(call.group, call.payload, std::move(answered));
   ask(host,
-      std::move(call),
-      std::max(deadlines.answer, site_.now()) - site_.now(),
+      runtime::Topic::propose,
+      {group, *std::move(encoded), {}, 0, patience},
+      terms.call,
       std::move(answered));
 }
+
+// --- queries
+
+void Router::send_query(GroupId group,
+                        Bytes question,
+                        std::chrono::milliseconds retry_for,
+                        Answer done) {
+  Query query{group, std::move(question), retry_for, done.call()};
+  query_for(std::move(query), std::move(done));
+}
+
+void Router::query_for(Query query, Answer done) {
+  const GroupId group = query.group;
+  const std::chrono::milliseconds retry_for = query.retry_for;
+  when_open(group, retry_for, std::move(done), [this, query = std::move(query)](Answer begun) {
+    begin_query(query, std::move(begun));
+  });
+}
+
+void Router::begin_query(Query query, Answer done) {
+  auto counted = count(query.group, query.question);
+  if (!counted) return done(counted.error());
+  query.question = *std::move(counted);
+  const std::chrono::steady_clock::time_point give_up_at(site_.clock() + query.retry_for);
+  attempt_query(std::make_shared<RepeatedQuery>(
+      RepeatedQuery{std::move(query), std::move(done), give_up_at}));
+}
+
+/// A query changes nothing, so each error that is not its own may pass on another replica.
+void Router::attempt_query(const std::shared_ptr<RepeatedQuery>& query) {
+  const auto& [group, question, retry_for, call] = query->query;
+  if (is_closed_ || site_.is_stopping()) return query->done(Errc::stopped);
+  if (const Errc refusal = refusal_of(group); refusal != Errc{} && site_.is_informed())
+    return query->done(refusal);
+  const NodeId host = pick(group);
+  auto answered = [this, query, host](const Outcome& outcome) {
+    learn(query->query.group, host, outcome);
+    if (outcome.error == Errc{}) return query->done(outcome.result);
+    if (outcome.is_final)
+      return query->done(Error(outcome.error, std::string(outcome.result.view())));
+    const Errc last = outcome.error == Errc::commit_unknown ? Errc::timed_out : outcome.error;
+    query->repetition.after_pause(*link_to(query->query.group), [this, query, last](bool again) {
+      again ? attempt_query(query) : query->done(last);
+    });
+  };
+  if (host == NodeId{0}) return answered({Errc::no_leader});
+  if (host == site_.id()) return local_.query(group, question, call, std::move(answered));
+  const auto left = std::chrono::ceil<std::chrono::milliseconds>(
+      query->give_up_at.time_since_epoch() - site_.clock());
+  const auto patience = static_cast<std::uint64_t>(std::max<std::int64_t>(left.count(), 0));
+  ask(host, runtime::Topic::query, {group, question, {}, 0, patience}, call, std::move(answered));
+}
+
+// --- other hosts
 
 /// A request ends when its host falls silent or its connection breaks. Otherwise that host answers
 /// when the caller's time is over, or its own request timeout if that is later.
 void Router::ask(NodeId host,
+                 runtime::Topic topic,
                  GroupCall call,
-                 std::optional<std::uint64_t> query_ticks,
+                 const detail::CallPtr& caller,
                  LocalCalls::Done done) {
-  call.history = site_.list().history_of(call.group);
-  constexpr std::size_t envelope_bytes = 1'024;
+  using std::chrono::milliseconds;
   const std::size_t limit = site_.max_message_bytes();
-  if (limit > 0 && call.payload.size() + envelope_bytes > limit)
+  if (limit > 0 && call.payload.size() + runtime::kEnvelopeBytes > limit)
     return done({.error = Errc::command_too_large, .is_final = true});
-  const std::chrono::milliseconds patience(call.patience_milliseconds);
-  const std::uint64_t ticks = std::max(query_ticks.value_or(site_.ticks_in(patience)),
-                                       site_.ticks_in(std::chrono::seconds(5)));
-  site_.requests().ask(
-      host,
-      query_ticks ? runtime::Topic::query : runtime::Topic::propose,
-      base::encode_record(call),
-      ticks + 4 * site_.timeout_ticks(),
-      [query_ticks, done = std::move(done)](const Result<Bytes>& reply) mutable {
+  call.history = site_.list().history_of(call.group);
+  milliseconds longest = std::max(milliseconds(call.patience_milliseconds), milliseconds(5'000));
+  if (const auto left = caller == nullptr ? std::nullopt : caller->time_left()) {
+    const auto timeout = std::max(std::chrono::ceil<milliseconds>(*left), milliseconds(0));
+    call.timeout_milliseconds = timeout.count();
+    if (topic == runtime::Topic::query) longest = std::max(longest, timeout);
+  }
+  if (caller != nullptr) call.number = ++last_number_;
+  const auto id = site_.requests().send(host, topic, base::encode_record(call));
+  if (!id) {
+    if (id.error() == Errc::message_too_large)
+      return done({.error = Errc::command_too_large, .is_final = true});
+    const Errc error = id.error() == Errc::overloaded ? Errc::overloaded : Errc::no_leader;
+    return done({.error = error, .is_unsent = true});
+  }
+  if (call.number) asked_[*call.number] = {host, caller};
+  auto answered =
+      [this, number = call.number, done = std::move(done)](const Result<Bytes>& reply) mutable {
+        if (number) asked_.erase(*number);
         auto outcome = base::decode_record<Outcome>(reply);
         if (outcome) return done(*std::move(outcome));
-        if (query_ticks && outcome.error() == Errc::message_too_large)
+        if (outcome.error() == Errc::message_too_large)
           return done({.error = Errc::message_too_large, .is_final = true});
         done({outcome.error() == Errc::not_supported ? Errc::no_leader : Errc::commit_unknown});
-      });
+      };
+  site_.requests().await(
+      host, *id, site_.ticks_in(longest) + 4 * site_.timeout_ticks(), std::move(answered));
+}
+
+/// The other host still answers each of these calls.
+void Router::withdraw_left() {
+  std::map<NodeId, Withdrawal> withdrawals;
+  std::erase_if(asked_, [&](const auto& each) {
+    const auto& [host, caller] = each.second;
+    const bool has_left = caller->has_ended();
+    if (has_left) withdrawals[host].numbers.push_back(each.first);
+    return has_left;
+  });
+  for (const auto& [host, withdrawal] : withdrawals) {
+    static_cast<void>(
+        site_.requests().send(host, runtime::Topic::withdrawal, base::encode_record(withdrawal)));
+  }
 }
 
 // --- time
@@ -278,6 +322,7 @@ void Router::after(std::uint64_t ticks, base::UniqueFunction<void()> then) {
 }
 
 void Router::tick() {
+  withdraw_left();
   while (!timers_.empty() && (is_closed_ || timers_.begin()->first <= site_.now())) {
     auto then = std::move(timers_.begin()->second);
     timers_.erase(timers_.begin());

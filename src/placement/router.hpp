@@ -1,42 +1,32 @@
 // Takes a call to a replica of its group, on this host or another one.
 #pragma once
 
-#include <limits>
 #include <map>
 #include <memory>
 
 #include "placement/local_calls.hpp"
 #include "placement/way.hpp"
-#include "runtime/memory_shares.hpp"
-#include "runtime/session_commands.hpp"
+#include "runtime/calls.hpp"
 
 namespace raftkit::placement {
 
 /// The session of a group stays with the caller's host, so a command is applied once, whichever
-/// replicas its copies reach. Owner: the engine's strand.
-class Router {
+/// replicas its copies reach. Owner: the engine's strand, except for the methods of Calls.
+class Router final : public runtime::Calls {
  public:
-  using Answer = detail::Completion<Result<Bytes>>;
-
-  struct QueryLimits {
+  struct Query {
+    GroupId group;
+    Bytes question;
     std::chrono::milliseconds retry_for;
-    /// A query that has begun on another host may take this long, if it is more.
-    std::chrono::nanoseconds timeout = {};
+    detail::CallPtr call = {};
   };
 
-  Router(Site& site, LocalCalls& local);
+  Router(Site& site, LocalCalls& local)
+      : Calls(site.engine(), site.max_held_bytes()), site_(site), local_(local) {}
 
-  void propose(GroupId group,
-               const Bytes& command,
-               std::optional<std::uint32_t> version,
-               const SessionClientOptions& options,
-               runtime::SessionRoute::Done done);
-  /// Takes a request of a session that a client in another process keeps.
-  void forward(GroupId group,
-               SessionRequest request,
-               std::chrono::milliseconds retry_for,
-               runtime::SessionRoute::Done done);
-  void query(GroupId group, const Bytes& query, const QueryLimits& limits, Answer done);
+  [[nodiscard]] bool is_routed() const override { return true; }
+  /// As query(), but the callers are those of `query.call`.
+  void query_for(Query query, Answer done);
   /// Returns the host that should get the next call, or 0 while this host may call none.
   [[nodiscard]] NodeId pick(GroupId group);
   /// Takes the outcome of a call into account for the next pick().
@@ -49,15 +39,30 @@ class Router {
   /// Calls `then` after so many whole ticks, or at once after close().
   void after(std::uint64_t ticks, base::UniqueFunction<void()> then);
   void tick();
-  [[nodiscard]] bool has_calls() const;
   /// Ends the calls that wait for their next attempt, and all later attempts.
   void close();
 
  private:
   class Route;
 
-  /// Returns `bytes`, which count against the router's memory for as long as they exist.
-  [[nodiscard]] Result<Bytes> admit(GroupId group, const Bytes& bytes);
+  struct RepeatedQuery;
+
+  void in_strand(runtime::Engine::Work work) override { site_.in_strand(std::move(work)); }
+  [[nodiscard]] Result<void> check_elsewhere(GroupId group,
+                                             const SessionRequest& request) const override;
+  void send_query(GroupId group,
+                  Bytes question,
+                  std::chrono::milliseconds retry_for,
+                  Answer done) override;
+  [[nodiscard]] bool is_open(GroupId group) const override;
+  void open(GroupId group,
+            const detail::CallPtr& call,
+            std::chrono::milliseconds retry_for,
+            Opened then) override;
+  [[nodiscard]] std::shared_ptr<runtime::SessionRoute> route_to(GroupId group) override;
+
+  /// Returns why no new call to the group is taken, or 0.
+  [[nodiscard]] Errc refusal_of_new(GroupId group) const;
   /// Returns why no repetition of a call to the group can succeed, or 0.
   [[nodiscard]] Errc refusal_of(GroupId group) const;
   void send(GroupId group,
@@ -65,15 +70,15 @@ class Router {
             const runtime::SessionRoute::Terms& terms,
             runtime::SessionRoute::OnOutcome done);
   void report(runtime::SessionRoute::OnOutcome done, error_code failed, ProposeResult result = {});
-  struct Deadlines {
-    std::uint64_t attempts = 0;
-    std::uint64_t answer = 0;
-  };
-  void attempt_query(GroupCall call, Deadlines deadlines, Answer done);
+  void begin_query(Query query, Answer done);
+  void attempt_query(const std::shared_ptr<RepeatedQuery>& query);
+  /// The patience of `call` is for how long the router would repeat it.
   void ask(NodeId host,
+           runtime::Topic topic,
            GroupCall call,
-           std::optional<std::uint64_t> query_ticks,
+           const detail::CallPtr& caller,
            LocalCalls::Done done);
+  void withdraw_left();
   void ask_for_leader(GroupId group,
                       std::vector<NodeId> hosts,
                       base::UniqueFunction<void(NodeId)> done);
@@ -82,12 +87,10 @@ class Router {
   Site& site_;
   LocalCalls& local_;
   std::map<GroupId, Way> ways_;
-  std::map<GroupId, std::shared_ptr<runtime::SessionCommands>> sessions_;
   std::multimap<std::uint64_t, base::UniqueFunction<void()>> timers_;
-  std::shared_ptr<runtime::MemoryShares> budget_;
-  // admit() is the only bound.
-  std::shared_ptr<runtime::WaitingRoom> room_ =
-      std::make_shared<runtime::WaitingRoom>(std::numeric_limits<std::size_t>::max());
+  // The calls on other hosts whose callers can leave, by GroupCall::number.
+  std::map<std::uint64_t, std::pair<NodeId, detail::CallPtr>> asked_;
+  std::uint64_t last_number_ = site_.engine().options().hub.epoch;  // far from the last process's
   bool is_sending_ = false;
   bool is_closed_ = false;
 };

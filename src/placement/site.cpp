@@ -342,14 +342,6 @@ std::shared_ptr<runtime::Group> Site::find(GroupId group) const {
   return found != nullptr && found->replica().driver().takes_requests() ? found : nullptr;
 }
 
-std::optional<std::uint32_t> Site::version_of(GroupId group, const Bytes& command) const {
-  const auto found = engine_.find(group);
-  if (command.empty() || found == nullptr || !found->has_versions()) return std::nullopt;
-  const auto logged = found->clock() == nullptr ? command : encode_plain_command(command, 0);
-  const auto version = logged ? found->version_of(*logged) : logged.error();
-  return version ? std::optional(*version) : std::nullopt;
-}
-
 std::uint64_t Site::ticks_in(std::chrono::nanoseconds time) const {
   return static_cast<std::uint64_t>(time / engine_.options().heartbeat_interval);
 }

@@ -127,8 +127,10 @@ class Site final : private base::StandingPort {
   [[nodiscard]] boost::asio::any_io_executor strand() const { return engine_.strand(); }
   /// Returns an owner of the host, and so of the placement.
   [[nodiscard]] std::shared_ptr<void> keep_alive() const { return manager_.shared_from_this(); }
-  /// Returns the version of a command, if a replica here can tell. It runs the application's code.
-  [[nodiscard]] std::optional<std::uint32_t> version_of(GroupId group, const Bytes& command) const;
+  /// Returns the limit that a replica of the group would have here. It runs the application's code.
+  [[nodiscard]] std::size_t max_command_bytes(GroupId group) const {
+    return manager_.max_command_bytes_of(group);
+  }
   void in_strand(runtime::Engine::Work work) { manager_.in_strand(std::move(work)); }
   template <class... Values, class Handler>
   [[nodiscard]] detail::Completion<Values...> back_in_strand(Handler handler) {

@@ -105,18 +105,40 @@ void StateStreams::end_step(std::uint64_t id, const Result<StatePiece>& piece) {
   piece ? reply(base::encode_record(*piece)) : reply(piece.error());
 }
 
+bool StateStreams::holds(GroupId group) const {
+  return std::ranges::any_of(streams_, [group](const auto& each) {
+    return each.second.group == group && each.second.node != nullptr;
+  });
+}
+
+/// Returns whether the group's replica has moved away, and the group cannot want this host back.
+bool StateStreams::is_spare(GroupId group) const {
+  const HostList& list = site_.list();
+  const auto listed = list.groups.find(group);
+  if (listed == list.groups.end() || std::ranges::contains(listed->second.hosts, site_.id()))
+    return false;
+  const auto may_have_replica = [&](NodeId id) {
+    const auto host = list.hosts.find(id);
+    return host != list.hosts.end() && !host->second.is_dead && !host->second.is_retired;
+  };
+  return !may_have_replica(site_.id()) ||
+         std::cmp_greater_equal(std::ranges::count_if(listed->second.hosts, may_have_replica),
+                                site_.rules().replicas);
+}
+
 /// A replica that has stopped cannot be erased or started while a stream holds it. That does no
-/// harm to one that has moved away, and without it a backup could not outlast a long rebalancing.
+/// harm to a spare one, and without it a backup could not outlast a long rebalancing.
 bool StateStreams::is_left(Stream& stream) const {
   if (site_.is_stopping() || (stream.cut && stream.cut->expired())) return true;
   const bool runs = site_.find(stream.group) != nullptr;
-  const auto has_moved = [&] {
-    const auto listed = site_.list().groups.find(stream.group);
-    return listed != site_.list().groups.end() &&
-           !std::ranges::contains(listed->second.hosts, site_.id());
-  };
-  if (stream.cut && (runs || has_moved())) stream.used_at = site_.now();
-  return site_.now() >= stream.used_at + (runs ? 60 : 10) * site_.timeout_ticks();
+  // The reader's own progress must not keep the group short of a replica.
+  if (!runs && !is_spare(stream.group)) {
+    if (!stream.needed_since) stream.needed_since = site_.now();
+    return site_.now() >= *stream.needed_since + 10 * site_.timeout_ticks();
+  }
+  stream.needed_since.reset();
+  if (stream.cut) stream.used_at = site_.now();
+  return site_.now() >= stream.used_at + 60 * site_.timeout_ticks();
 }
 
 void StateStreams::tick() {

@@ -36,6 +36,8 @@ class StateStreams {
   /// Drops the streams that their readers have left, or all if the host is stopping.
   void tick();
   [[nodiscard]] bool is_reading() const { return jobs_ > 0; }
+  /// Returns whether a stream keeps the group's state machine.
+  [[nodiscard]] bool holds(GroupId group) const;
   void close() { streams_.clear(); }
 
  private:
@@ -48,8 +50,9 @@ class StateStreams {
     std::unique_ptr<SnapshotSource> source = {};
     Error failure = Errc::not_found;  // why it has no source
     std::uint64_t used_at = 0;
-    Reply reply = {};      // while a piece is wanted
-    bool is_busy = false;  // Only a job may touch `source`.
+    std::optional<std::uint64_t> needed_since = {};  // its stopped replica has been in the way
+    Reply reply = {};                                // while a piece is wanted
+    bool is_busy = false;                            // Only a job may touch `source`.
   };
 
   void open(GroupId id, Reply reply);
@@ -57,6 +60,7 @@ class StateStreams {
   [[nodiscard]] Captured begin_capture(std::uint64_t id);
   void begin_step(Stream& stream);
   void answer(std::uint64_t id);
+  [[nodiscard]] bool is_spare(GroupId group) const;
   [[nodiscard]] bool is_left(Stream& stream) const;
   void read(std::uint64_t id, Stream& stream);
   void end_step(std::uint64_t id, const Result<StatePiece>& piece);

@@ -16,19 +16,17 @@ constexpr std::uint64_t kParkedTimeouts = 60;
 
 // --- the caller's host
 
-void Watches::add(runtime::WatchCall call, const Router::QueryLimits& limits) {
+void Watches::add(runtime::WatchCall call, std::chrono::milliseconds retry_for) {
   if (site_.is_stopping()) return call.done(Errc::stopped);
-  limits_ = limits;
+  retry_for_ = retry_for;
   callers_.add(std::move(call), site_.watch_budget());
 }
 
-void Watches::query(const WatchPtr& watch) {
-  router_.query(watch->group,
-                watch->question,
-                limits_,
-                site_.back_in_strand<Result<Bytes>>([this, watch](const Result<Bytes>& answer) {
-                  callers_.on_answer(watch, answer);
-                }));
+void Watches::query(const WatchPtr& watch, const detail::CallPtr& call) {
+  router_.query_for({watch->group, watch->question, retry_for_, call},
+                    site_.back_in_strand<Result<Bytes>>([this, watch](const Result<Bytes>& answer) {
+                      callers_.on_answer(watch, answer);
+                    }));
 }
 
 /// A replica that is behind gives a hint at once, again and again. The pause keeps that cheap.

@@ -35,7 +35,7 @@ class Watches final : private runtime::SharedWatches::Port {
   /// Parks the requests of all hosts from now on.
   void serve();
   /// The limits are the same for all calls.
-  void add(runtime::WatchCall call, const Router::QueryLimits& limits);
+  void add(runtime::WatchCall call, std::chrono::milliseconds retry_for);
   void tick();
   /// Ends this host's watches with `stopped`.
   void close() { callers_.end_all(Errc::stopped); }
@@ -45,7 +45,7 @@ class Watches final : private runtime::SharedWatches::Port {
   using WatchPtr = runtime::SharedWatches::WatchPtr;
   class Parked;
 
-  void query(const WatchPtr& watch) override;
+  void query(const WatchPtr& watch, const detail::CallPtr& call) override;
   void park(const WatchPtr& watch) override;
   void withdraw(const Watch& watch) override;
   [[nodiscard]] bool is_in_touch(const Watch& watch) const override {
@@ -60,7 +60,7 @@ class Watches final : private runtime::SharedWatches::Port {
   LocalCalls& local_;
   Router& router_;
   runtime::SharedWatches callers_{*this};
-  Router::QueryLimits limits_ = {};
+  std::chrono::milliseconds retry_for_{0};
   std::shared_ptr<void> own_place_;  // of the watch that send() is parking
   std::map<std::pair<NodeId, std::uint64_t>, std::weak_ptr<Parked>> parked_;  // at its replicas
   std::set<GroupId> watched_;  // the replicas that have any

@@ -28,6 +28,7 @@ NodeId Way::choose(const Sight& sight) {
 
 void Way::learn(NodeId host, const Outcome& outcome) {
   if (outcome.error == Errc::command_too_large || outcome.error == Errc::invalid_argument) return;
+  if (outcome.is_unsent && outcome.error == Errc::overloaded) return;
   if (outcome.error == Errc{} || outcome.is_final) {
     leader_ = outcome.leader == NodeId{0} ? host : outcome.leader;
     refusers_.clear();

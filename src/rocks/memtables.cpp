@@ -31,7 +31,8 @@ Memtables::Memtables(std::shared_ptr<Pool> pool,
     : pool_(std::move(pool)),
       database_(std::move(database)),
       disk_(disk),
-      most_held_bytes_(std::min(database_->settings().flush_bytes, pool_->memtable_limit_) / 4),
+      most_unflushed_bytes_(
+          std::min(database_->settings().most_unflushed_bytes, pool_->memtable_limit_)),
       manager_(database_->settings().manager),
       arena_bytes_(arena_bytes_of(database_->settings())),
       applied_(applied),
@@ -124,7 +125,8 @@ Result<void> Memtables::write(rocksdb::WriteBatch& batch,
 
   Lock lock(pool_->mutex_);
   pool_->has_changed_.wait(lock, [&] {
-    return !is_busy_ && !(is_held_ && open_bytes_ + bytes > most_held_bytes_) &&
+    return !is_busy_ &&
+           !((is_held_ || is_flushing()) && unflushed_bytes() > most_unflushed_bytes_) &&
            !(pool_->all_bytes_ > limit() && pool_->is_flushing());
   });
   if (auto written = alone(lock, [&] { return database_->write(batch); }); !written) {

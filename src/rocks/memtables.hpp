@@ -110,7 +110,7 @@ class Memtables final : private OpenDatabase::Observer {
   const std::shared_ptr<Pool> pool_;
   const std::shared_ptr<OpenDatabase> database_;
   storage::Disk& disk_;
-  const std::size_t most_held_bytes_;
+  const std::size_t most_unflushed_bytes_;
   const std::shared_ptr<rocksdb::WriteBufferManager> manager_;  // may be null
   const std::size_t arena_bytes_;
   std::uint64_t free_bytes_ = 0;  // of the disk; only the owner uses this and the next one

@@ -117,6 +117,8 @@ Result<std::string> stored_option(const std::string& directory,
 
 using Tables = rocksdb::BlockBasedTableOptions;
 
+constexpr int kMostMemtables = 16;
+
 /// The family must have block-based tables.
 const Tables& tables_of(const rocksdb::ColumnFamilyOptions& family) {
   const auto* tables = family.table_factory->GetOptions<Tables>();
@@ -323,6 +325,8 @@ Result<Settings> Settings::make(const RocksDbOptions& options,
     settings.families.push_back(family);
   }
   const bool is_pooled = options.pool || home.is_placed;
+  const int memtables = std::max(given.max_write_buffer_number, is_pooled ? kMostMemtables : 2);
+  settings.most_unflushed_bytes = static_cast<std::size_t>(memtables) * settings.flush_bytes;
   // RocksDB has one thread of each kind for all databases, which one long job would take.
   for (const auto kind : {rocksdb::Env::HIGH, rocksdb::Env::LOW}) {
     if (is_pooled) given.env->IncBackgroundThreadsIfNeeded(2, kind);
@@ -337,8 +341,8 @@ Result<Settings> Settings::make(const RocksDbOptions& options,
     family.compression_opts.parallel_threads = 1;  // as for max_subcompactions
     family.bottommost_compression_opts.parallel_threads = 1;
     let_pool_flush(family, settings.flush_bytes);
-    // The pool bounds the memtables, so a write need not wait for the flush of an earlier one.
-    if (is_pooled) family.max_write_buffer_number = std::max(family.max_write_buffer_number, 16);
+    // Memtables counts bytes instead, so that the small flush of a snapshot holds up no write.
+    family.max_write_buffer_number = std::max(family.max_write_buffer_number, kMostMemtables);
     // The simulator copies the files.
     if (home.simulated_clock != nullptr) family.disable_auto_compactions = true;
   }

@@ -52,6 +52,7 @@ struct Settings {
   std::vector<std::shared_ptr<const rocksdb::Comparator>> stand_ins = {};
   std::shared_ptr<rocksdb::Env> overlay = {};        ///< only from for_full_disk()
   std::shared_ptr<rocksdb::Env> patient_files = {};  ///< only if a read may open a file
+  std::size_t most_unflushed_bytes = 0;              ///< With more, a write waits for a flush.
   bool postpones_compactions = false;                ///< until OpenDatabase::start_compactions()
 };
 

@@ -4,7 +4,7 @@ set(placement agent belonging founding coordinator cut_keeper cut_orders disk_wa
 list(TRANSFORM placement REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/placement/\\0.cpp")
 set(control cluster_view problem_kinds problems remedies report stakes)
 list(TRANSFORM control REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/control/\\0.cpp")
-set(own   answers.cpp apply_pool.cpp apply_worker.cpp boot_clock_posix.cpp disk_worker.cpp engine.cpp engine_log.cpp
+set(own   answers.cpp apply_pool.cpp apply_worker.cpp boot_clock_posix.cpp calls.cpp disk_worker.cpp engine.cpp engine_log.cpp
           engine_peers.cpp engine_ports.cpp group.cpp group_calls.cpp group_clock.cpp group_log.cpp group_ports.cpp group_requests.cpp
           group_status.cpp group_timer.cpp group_watches.cpp
           guarded_metrics.cpp host.cpp host_drain.cpp host_groups.cpp host_options.cpp host_requests.cpp interruption.cpp node.cpp

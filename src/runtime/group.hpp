@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "raftkit/node.hpp"
+#include "raftkit/sessions.hpp"
 
 #include "hub/replica.hpp"
 #include "runtime/apply_worker.hpp"
@@ -73,6 +74,9 @@ struct GroupParts {
                                                          std::unique_ptr<SnapshotStore> snapshots,
                                                          StateMachine& state_machine);
 
+/// Errors: command_too_large, if the command in `request` has more than `limit` bytes.
+[[nodiscard]] Result<void> check_command_size(const SessionRequest& request, std::size_t limit);
+
 class PendingCapture;
 
 /// A Node is the application's handle to it. Owner: the engine's strand, unless a method says
@@ -118,12 +122,18 @@ class Group final : private hub::ReplicaPorts,
   }
   /// Calls CommandVersions::of.
   [[nodiscard]] Result<std::uint32_t> version_of(const Bytes& command) const;
+  /// Checks the size of a request before it copies anything, and returns its version. It runs the
+  /// application's code. Errors: command_too_large · invalid_argument.
+  [[nodiscard]] Result<std::uint32_t> check(const SessionRequest& request) const;
+  [[nodiscard]] std::size_t max_command_bytes() const { return max_command_bytes_; }
   void read_state(const std::shared_ptr<StateRead>& read, detail::CallPtr call = {});
   void read_local(const std::shared_ptr<StateRead>& read);
-  /// Calls StateMachine::answer_query() in a linearizable read. `done` runs on any thread.
-  void query(const Bytes& question,
-             const detail::CallPtr& call,
-             const std::function<void(Result<Bytes>)>& done);
+  /// Calls StateMachine::answer_query() in a linearizable read, unless `call` has ended by then.
+  /// `done` runs on any thread. Only the state machine's own errors have a message. Ending the
+  /// result ends a query that has not begun.
+  std::weak_ptr<StateRead> query(const Bytes& question,
+                                 const detail::CallPtr& call,
+                                 const std::function<void(Result<Bytes>)>& done);
   void capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);
   /// Captures after a linearizable read, so the state has every acknowledged command.
   void capture_current(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);

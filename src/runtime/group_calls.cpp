@@ -5,6 +5,8 @@
 #include <memory>
 #include <utility>
 
+#include "raftkit/detail/text.hpp"
+
 #include "base/beside_commands.hpp"
 #include "base/no_throw.hpp"
 #include "runtime/group.hpp"
@@ -55,7 +57,39 @@ Errc for_callers(const Error& state) {
   return driver::is_damage(state) ? Errc::damaged : Errc::state_machine_failed;
 }
 
+/// Another host could not rebuild the application's category, so no host passes it on.
+Error as_query_error(const Error& own) {
+  const error_code code = own.code();
+  if (code.category() == error_category()) return {code, own.message()};
+  return {Errc::query_refused,
+          format_text("{} ({}:{})", own.message(), code.category().name(), code.value())};
+}
+
 }  // namespace
+
+Result<void> check_command_size(const SessionRequest& request, std::size_t limit) {
+  const std::size_t bytes = std::visit(
+      [](const auto& each) -> std::size_t {
+        if constexpr (requires { each.command; }) return each.command.size();
+        return 0;
+      },
+      request);
+  if (bytes <= limit) return {};
+  return Error(Errc::command_too_large,
+               format_text("the command has {} bytes, and max_command_bytes is {}; split the "
+                           "command, or raise max_command_bytes on all members",
+                           bytes,
+                           limit));
+}
+
+Result<std::uint32_t> Group::check(const SessionRequest& request) const {
+  if (auto fits = check_command_size(request, max_command_bytes_); !fits)
+    return std::move(fits).error();
+  if (!has_versions()) return 0U;
+  return encode_session_request(request, 0).and_then([this](const Bytes& encoded) {
+    return version_of(encoded);
+  });
+}
 
 Result<std::uint32_t> Group::version_of(const Bytes& command) const {
   if (!has_versions()) return 0U;
@@ -129,20 +163,24 @@ void Group::read_local(const std::shared_ptr<StateRead>& read) {
   });
 }
 
-void Group::query(const Bytes& question,
-                  const detail::CallPtr& call,
-                  const std::function<void(Result<Bytes>)>& done) {
-  const auto seen = std::make_shared<std::optional<Result<Bytes>>>();
+std::weak_ptr<StateRead> Group::query(const Bytes& question,
+                                      const detail::CallPtr& call,
+                                      const std::function<void(Result<Bytes>)>& done) {
+  const auto seen = std::make_shared<Result<Bytes>>(Errc::timed_out);
   const auto look = [this, question, call, seen](const ReadPosition&) {
-    if (call != nullptr && !call->begin()) return;
-    const Result<Bytes>& answer = seen->emplace(base::no_throw(
-        Errc::state_machine_failed, [&] { return state_machine_.answer_query(question); }));
-    if (!answer && answer.error() == Errc::damaged) report_damage(answer.error());
+    if (call != nullptr && call->has_ended()) return;
+    *seen = base::no_throw(Errc::state_machine_failed,
+                           [&] { return state_machine_.answer_query(question); });
+    if (*seen) return;
+    *seen = as_query_error(seen->error());
+    if (seen->error() == Errc::damaged) report_damage(seen->error());
   };
   const auto end = [seen, done](error_code failed) {
-    done(failed ? Error(failed) : std::move(*seen).value_or(Errc::timed_out));
+    done(failed ? Error(failed) : std::move(*seen));
   };
-  read_state(std::make_shared<StateRead>(look, end, StateRead::Kind::query), call);
+  const auto read = std::make_shared<StateRead>(look, end, StateRead::Kind::query);
+  read_state(read, call);
+  return read;
 }
 
 void Group::read_in_parallel(const std::shared_ptr<StateRead>& read) {

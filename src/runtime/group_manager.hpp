@@ -77,6 +77,10 @@ class GroupManager final : private EngineListener,
   [[nodiscard]] std::shared_ptr<Node> find(GroupId group) const {
     return owner_ ? owner_->lend(group) : nullptr;
   }
+  /// Requires owns_replicas(). It runs the application's code.
+  [[nodiscard]] std::size_t max_command_bytes_of(GroupId group) const {
+    return owner_->max_command_bytes_of(group);
+  }
   /// Makes find() return null for these groups. Requires owns_replicas().
   void hide(const std::set<GroupId>& groups) { owner_->hide(groups); }
   [[nodiscard]] std::vector<NodeStatus> replicas() const;
@@ -106,6 +110,10 @@ class GroupManager final : private EngineListener,
   }
   void set_layer(std::shared_ptr<HostLayer> layer) {
     in_strand([this, layer = std::move(layer)] { layer_ = layer; });
+  }
+  /// As ReplicaOwner::held(). On the strand.
+  [[nodiscard]] std::map<GroupId, std::uint64_t> held_replicas() const {
+    return owner_ ? owner_->held() : std::map<GroupId, std::uint64_t>();
   }
   /// It may be null. On the strand.
   [[nodiscard]] HostLayer* layer() const { return layer_.get(); }

@@ -49,9 +49,9 @@ void GroupWatches::watch(WatchCall call) {
   });
 }
 
-void GroupWatches::query(const SharedWatches::WatchPtr& watch) {
+void GroupWatches::query(const SharedWatches::WatchPtr& watch, const detail::CallPtr& call) {
   group_.query(
-      watch->question, {}, [this, self = group_.weak_from_this(), watch](Result<Bytes> answer) {
+      watch->question, call, [this, self = group_.weak_from_this(), watch](Result<Bytes> answer) {
         if (const auto group = self.lock())
           group->in_strand(
               [this, watch, answer = std::move(answer)] { callers_.on_answer(watch, answer); });

@@ -85,7 +85,7 @@ class GroupWatches final : private SharedWatches::Port {
     std::uint64_t nanoseconds = 0;
   };
 
-  void query(const SharedWatches::WatchPtr& watch) override;
+  void query(const SharedWatches::WatchPtr& watch, const detail::CallPtr& call) override;
   void park(const SharedWatches::WatchPtr& watch) override;
   void withdraw(const SharedWatches::Watch& /*watch*/) override {}  // tick() finds it.
   [[nodiscard]] bool is_in_touch(const SharedWatches::Watch& watch) const override;

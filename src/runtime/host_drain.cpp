@@ -151,6 +151,9 @@ void GroupManager::drain(NodeId from,
                          std::vector<Member> to,
                          detail::Completion<Result<void>> done) {
   in_strand([this, from, to = std::move(to), done = std::move(done)]() mutable {
+    if (layer_ != nullptr)
+      return done(
+          Error(Errc::not_supported, "the cluster would move the replicas back: use retire"));
     std::make_shared<Drain>(
         engine_, owner_ ? &*owner_ : nullptr, from, std::move(to), std::move(done))
         ->start(stored_groups());

@@ -31,43 +31,62 @@ bool HostRequests::can_reach(NodeId host) const {
                                             (links.is_heard(host) || uses_group_0(host))));
 }
 
-void HostRequests::ask(
-    NodeId host, Topic topic, const Bytes& request, std::uint64_t timeout_ticks, Reply done) {
-  if (!can_reach(host)) return done(is_stopped_ ? Errc::stopped : Errc::peer_unreachable);
-  // The epoch keeps a reply to the previous process from matching.
-  const std::uint64_t id = ((engine_.options().hub.epoch + ++count_) << 8U & ~kMarkBits) |
-                           static_cast<std::uint8_t>(topic);
-  pending_.add(host, id, timeout_ticks, std::move(done));
-  if (is_self(host)) return on_request(host, id, request);
+/// The epoch keeps a reply to the previous process from matching.
+std::uint64_t HostRequests::next_id(Topic topic) {
+  return ((engine_.options().hub.epoch + ++count_) << 8U & ~kMarkBits) |
+         static_cast<std::uint8_t>(topic);
+}
+
+Result<std::uint64_t> HostRequests::send(NodeId host, Topic topic, const Bytes& request) {
+  if (!can_reach(host)) return is_stopped_ ? Errc::stopped : Errc::peer_unreachable;
+  const std::uint64_t id = next_id(topic);
   const auto sent = uses_group_0(host) ? engine_.send_reply({}, host, id | kRequestMark, request)
                                        : engine_.send_request(kHostListGroup, host, id, request);
-  if (!sent) on_reply(host, id, sent.error());
+  return sent.transform([id] { return id; });
+}
+
+void HostRequests::ask(
+    NodeId host, Topic topic, const Bytes& request, std::uint64_t timeout_ticks, Reply done) {
+  const bool is_own = is_self(host) && !is_stopped_;
+  const auto id = is_own ? next_id(topic) : send(host, topic, request);
+  if (!id) return done(id.error());
+  await(host, *id, timeout_ticks, std::move(done));
+  if (is_own) on_request(host, *id, request);
 }
 
 void HostRequests::on_request(NodeId from, std::uint64_t id, const Bytes& request) {
   auto reply = [this, from, id](Result<Bytes> outcome) {
     if (is_stopped_) return;
-    is_self(from) ? on_reply(from, id, std::move(outcome))
-                  : send_reply(from, id, std::move(outcome));
+    is_self(from) ? on_reply(from, id, std::move(outcome)) : send_reply(from, id, outcome);
   };
   const auto handler = handlers_.find(static_cast<Topic>(id & 0xffU));
   handler == handlers_.end() ? reply(Errc::not_supported) : handler->second(from, request, reply);
 }
 
+void HostRequests::send_reply(NodeId to, std::uint64_t id, const Result<Bytes>& reply) {
+  if (offer_reply(to, id, reply)) return;
+  Backlog& backlog = backlogs_[to];
+  backlog.replies.emplace_back(id, reply);
+  *backlog.is_congested = true;
+}
+
 /// The caller may wait for as long as it hears this host, so it must learn of a refused reply.
-void HostRequests::send_reply(NodeId to, std::uint64_t id, Result<Bytes> reply) {
+bool HostRequests::offer_reply(NodeId to, std::uint64_t id, const Result<Bytes>& reply) {
   const auto [group, marked] =
       uses_group_0(to) ? std::pair(GroupId(), id | kReplyMark) : std::pair(kHostListGroup, id);
-  const auto sent = engine_.send_reply(group, to, marked, std::move(reply));
+  const auto sent = engine_.send_reply(group, to, marked, reply);
   if (sent) {
     constexpr std::size_t most_remembered = 16'384;
     if (answered_.size() == most_remembered) answered_.pop_front();
-    return answered_.push_back({to, id, now_});
+    answered_.push_back({to, id, now_});
+    return true;
   }
+  if (sent.error() == Errc::overloaded) return false;
   // The caller would take peer_unreachable to mean that its request has not arrived.
   const Error error =
       sent.error() == Errc::message_too_large ? sent.error() : Error(Errc::timed_out);
   if (!engine_.send_reply(group, to, marked, error)) unanswered_.push_back({to, id, error});
+  return true;
 }
 
 bool HostRequests::maybe_take(NodeId from, std::uint64_t id, const Result<Bytes>& reply) {
@@ -99,6 +118,13 @@ void HostRequests::tick() {
   for (const Unanswered& each : std::exchange(unanswered_, {})) {
     if (!is_stopped_ && engine_.hub().links().is_heard(each.from))
       send_reply(each.from, each.id, each.error);
+  }
+  for (auto& [host, backlog] : backlogs_) {
+    auto& replies = backlog.replies;
+    while (!replies.empty() && !is_stopped_ &&
+           offer_reply(host, replies.front().first, replies.front().second))
+      replies.pop_front();
+    *backlog.is_congested = !replies.empty();
   }
   pending_.tick([this](NodeId host) { return !can_reach(host); });
 }

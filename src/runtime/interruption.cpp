@@ -26,6 +26,7 @@ std::shared_ptr<void> Interruption::watch(const CallLimits& limits,
     interrupt(Cause::timeout);
   } else if (limits.timeout) {
     timer = std::make_shared<boost::asio::steady_timer>(executor, *limits.timeout);
+    deadline_ = timer->expiry();
     timer->async_wait([timer, weak = weak_from_this()](error_code cancelled) {
       const auto self = weak.lock();
       if (!cancelled && self != nullptr) self->interrupt(Cause::timeout);
@@ -59,6 +60,10 @@ void Interruption::answer(error_code code) {
 bool Interruption::begin() {
   State state = State::waiting;
   return state_.compare_exchange_strong(state, State::begun) || state == State::begun;
+}
+
+std::optional<std::chrono::nanoseconds> Interruption::time_left() const {
+  return deadline_.transform([](auto time) { return time - std::chrono::steady_clock::now(); });
 }
 
 void Interruption::take_back() {

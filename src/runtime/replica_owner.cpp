@@ -36,6 +36,20 @@ std::shared_ptr<Node> ReplicaOwner::lend(GroupId group) const {
   return found == running_.end() || hidden_.contains(group) ? nullptr : found->second;
 }
 
+std::size_t ReplicaOwner::max_command_bytes_of(GroupId group) const {
+  NodeOptions options = node_options_of(manager_.options());
+  if (tune_) base::ignore_exceptions([&] { tune_(group, options); });
+  return options.max_command_bytes;
+}
+
+std::map<GroupId, std::uint64_t> ReplicaOwner::held() const {
+  std::map<GroupId, std::uint64_t> ticks;
+  for (const auto& [group, since] : stopped_) {
+    if (now_ >= since + patience_ticks()) ticks[group] = now_ - since;
+  }
+  return ticks;
+}
+
 void ReplicaOwner::hide(const std::set<GroupId>& groups) {
   const std::lock_guard lock(mutex_);
   hidden_ = groups;

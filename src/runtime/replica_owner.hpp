@@ -58,6 +58,10 @@ class ReplicaOwner {
   [[nodiscard]] bool is_working() const { return jobs_ > 0; }
   /// Returns a running replica, unless it is hidden. Any thread.
   [[nodiscard]] std::shared_ptr<Node> lend(GroupId group) const;
+  /// Returns the limit that a replica of the group would get. Any thread.
+  [[nodiscard]] std::size_t max_command_bytes_of(GroupId group) const;
+  /// Returns the stopped replicas that have long been waiting for a holder, with those ticks.
+  [[nodiscard]] std::map<GroupId, std::uint64_t> held() const;
   /// Replaces the set of hidden replicas. Any thread.
   void hide(const std::set<GroupId>& groups);
 

@@ -9,6 +9,10 @@ namespace raftkit::runtime {
 
 namespace {
 
+constexpr std::string_view kAnswerTooLarge =
+    "the command was applied on another host, but its answer is too large for a message; give a "
+    "smaller answer, or raise the transport's max_message_bytes on all hosts";
+
 /// Owner: the link's strand.
 class Attempts : public std::enable_shared_from_this<Attempts> {
  public:
@@ -36,10 +40,11 @@ class Attempts : public std::enable_shared_from_this<Attempts> {
 
  private:
   void on_outcome(error_code code, const ProposeResult& result) {
-    if (code == Errc::commit_unknown) plan_.may_be_applied = true;
-    if (code == Errc::commit_unknown || code == Errc::proposal_dropped || code == Errc::no_leader ||
-        code == Errc::overloaded || code == Errc::out_of_space || code == Errc::damaged)
-      return retry(code);
+    if (code == Errc::commit_unknown || code == Errc::message_too_large)
+      plan_.may_be_applied = true;
+    if (code == Errc::message_too_large)
+      return finish(code, {.response = Bytes::copy_of(kAnswerTooLarge)});
+    if (Repetition::may_pass(code)) return retry(code);
     if (code) return finish(code);
     auto answer = decode_session_answer(result.result);
     if (!answer) return finish(answer.error().code());  // The state machine has no sessions.
@@ -67,16 +72,10 @@ class Attempts : public std::enable_shared_from_this<Attempts> {
     if (plan_.call != nullptr && !plan_.may_be_applied) plan_.call->take_back();
   }
 
-  /// The node itself waits for a leader, so the first repetition needs no pause.
   void retry(error_code code) {
-    constexpr std::chrono::milliseconds shortest_pause{10};
     take_back();
-    const auto pause =
-        std::exchange(pause_, std::clamp(2 * pause_, shortest_pause, kLongestSessionPause));
-    if (link_->route->now() + pause >= plan_.give_up_at) return finish(code);
-    link_->route->after(link_->strand, pause, [self = shared_from_this(), code] {
-      const detail::CallPtr& call = self->plan_.call;
-      call != nullptr && call->has_ended() ? self->finish(code) : self->start();
+    repetition_.after_pause(*link_, [self = shared_from_this(), code](bool is_sent_again) {
+      is_sent_again ? self->start() : self->finish(code);
     });
   }
 
@@ -88,10 +87,26 @@ class Attempts : public std::enable_shared_from_this<Attempts> {
   SessionAttempts plan_;
   SessionDone done_;
   Clock::time_point began_at_;  // of the present attempt
-  std::chrono::milliseconds pause_{0};
+  // The node itself waits for a leader, so the first repetition needs no pause.
+  Repetition repetition_{plan_.give_up_at, plan_.call, {}};
 };
 
 }  // namespace
+
+bool Repetition::may_pass(error_code code) {
+  return code == Errc::commit_unknown || code == Errc::proposal_dropped ||
+         code == Errc::no_leader || code == Errc::overloaded || code == Errc::out_of_space ||
+         code == Errc::damaged;
+}
+
+void Repetition::after_pause(const SessionLink& link, std::function<void(bool)> then) {
+  const auto pause =
+      std::exchange(pause_, std::clamp(2 * pause_, kShortestPause, kLongestSessionPause));
+  if (link.route->now() + pause >= give_up_at_) return then(false);
+  link.route->after(link.strand, pause, [call = call_, then = std::move(then)] {
+    then(call == nullptr || !call->has_ended());
+  });
+}
 
 void SessionRoute::after(const boost::asio::any_io_executor& strand,
                          std::chrono::milliseconds pause,
@@ -100,12 +115,15 @@ void SessionRoute::after(const boost::asio::any_io_executor& strand,
   timer->async_wait([timer, then = std::move(then)](error_code) { then(); });
 }
 
-Result<std::uint32_t> LocalRoute::version_of(const SessionRequest& request) const {
+Result<std::uint32_t> LocalRoute::check(const SessionRequest& request) const {
   if (clock_ == nullptr) return Errc::invalid_argument;
   const auto group = group_.lock();
-  if (group == nullptr || !group->has_versions()) return 0U;
-  const auto encoded = encode_session_request(request, 0);
-  return encoded ? group->version_of(*encoded) : encoded.error();
+  return group == nullptr ? 0U : group->check(request);
+}
+
+bool LocalRoute::is_closed() const {
+  const auto group = group_.lock();
+  return group == nullptr || group->phase() != Group::Phase::running;
 }
 
 void LocalRoute::propose(const boost::asio::any_io_executor& strand,

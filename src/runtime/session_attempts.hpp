@@ -1,4 +1,4 @@
-// The attempts to get one request of a session answered.
+// The attempts to get one call answered.
 #pragma once
 
 #include <chrono>
@@ -18,6 +18,10 @@ namespace raftkit::runtime {
 
 class Group;
 
+/// A state machine without sessions answers a routed OpenSession with this ID. Its commands are
+/// then proposed as they are, and not repeated if they may have been applied.
+inline constexpr SessionId kNoSession{~std::uint64_t{0}};
+
 /// Takes the requests of a session to its group. Thread-safe.
 class SessionRoute : public base::Interface {
  public:
@@ -32,11 +36,13 @@ class SessionRoute : public base::Interface {
   using OnOutcome = base::UniqueFunction<void(error_code, const ProposeResult&)>;
 
   /// Stamps and proposes one copy. `on_outcome` runs on `strand`, and never inside this call. The
-  /// errors are those of Node::async_propose().
+  /// errors are those of Node::async_propose(), or message_too_large if the answer cannot be sent.
   virtual void propose(const boost::asio::any_io_executor& strand,
                        const SessionRequest& request,
                        const Terms& terms,
                        OnOutcome on_outcome) = 0;
+  /// Returns whether no further request can reach the group on this route.
+  [[nodiscard]] virtual bool is_closed() const { return false; }
   /// A simulation has a clock of its own.
   [[nodiscard]] virtual std::chrono::steady_clock::time_point now() const {
     return std::chrono::steady_clock::now();
@@ -53,8 +59,9 @@ class LocalRoute final : public SessionRoute {
   LocalRoute(std::weak_ptr<Group> group, std::shared_ptr<ClusterClock> clock)
       : group_(std::move(group)), clock_(std::move(clock)) {}
 
-  /// Asks the application for the version of a request, so only its own threads call this.
-  [[nodiscard]] Result<std::uint32_t> version_of(const SessionRequest& request) const;
+  /// As Group::check().
+  [[nodiscard]] Result<std::uint32_t> check(const SessionRequest& request) const;
+  [[nodiscard]] bool is_closed() const override;
   void propose(const boost::asio::any_io_executor& strand,
                const SessionRequest& request,
                const Terms& terms,
@@ -76,6 +83,27 @@ struct SessionLink {
 
 inline constexpr std::chrono::milliseconds kLongestSessionPause{500};
 
+/// Decides whether and when a command or a query is sent again. Owner: the link's strand.
+class Repetition {
+ public:
+  static constexpr std::chrono::milliseconds kShortestPause{10};
+
+  Repetition(std::chrono::steady_clock::time_point give_up_at,
+             detail::CallPtr call,
+             std::chrono::milliseconds first_pause)
+      : give_up_at_(give_up_at), call_(std::move(call)), pause_(first_pause) {}
+
+  /// Returns whether another attempt may fare better than one that has ended with `code`.
+  [[nodiscard]] static bool may_pass(error_code code);
+  /// Tells `then` after a pause whether to send again, or at once that the time is up.
+  void after_pause(const SessionLink& link, std::function<void(bool)> then);
+
+ private:
+  std::chrono::steady_clock::time_point give_up_at_;
+  detail::CallPtr call_;
+  std::chrono::milliseconds pause_;
+};
+
 struct SessionAttempts {
   SessionRequest request;
   std::chrono::steady_clock::time_point give_up_at = {};
@@ -86,7 +114,8 @@ struct SessionAttempts {
   const std::uint64_t* first_unanswered = nullptr;
 };
 
-/// With an error, the answer is the one that has caused it, if there was any.
+/// With an error, the answer is the one that has caused it, if there was any. Its response then is
+/// empty, or gives the cause in words.
 using SessionDone = base::UniqueFunction<void(error_code, const SessionAnswer&)>;
 
 /// Proposes a request until the session answers or refuses it, or the time is up. One copy is under

@@ -31,8 +31,8 @@ std::shared_ptr<runtime::SessionLink> link_to(const boost::asio::any_io_executor
 }
 
 /// `link` is a result of link_to().
-Result<std::uint32_t> version_of(const runtime::SessionLink& link, const SessionRequest& request) {
-  return dynamic_cast<const runtime::LocalRoute&>(*link.route).version_of(request);
+Result<std::uint32_t> check_for(const runtime::SessionLink& link, const SessionRequest& request) {
+  return dynamic_cast<const runtime::LocalRoute&>(*link.route).check(request);
 }
 
 }  // namespace
@@ -55,19 +55,8 @@ Session::Session(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Session::Session(Node& node,
                  std::shared_ptr<ClusterClock> clock,
                  const SessionClientOptions& options)
-    : Session(node,
-              std::move(clock),
-              options,
-              std::make_shared<runtime::WaitingRoom>(options.max_waiting_bytes)) {}
-
-Session::Session(Node& node,
-                 std::shared_ptr<ClusterClock> clock,
-                 const SessionClientOptions& options,
-                 std::shared_ptr<runtime::WaitingRoom> room)
-    : impl_(std::make_shared<Impl>(link_to(node.executor(), node.impl_, std::move(clock)),
-                                   options,
-                                   SessionId{0},
-                                   std::move(room))) {}
+    : impl_(std::make_shared<Impl>(
+          link_to(node.executor(), node.impl_, std::move(clock)), options, SessionId{0})) {}
 
 SessionId Session::id() const {
   return impl_->id();
@@ -106,7 +95,7 @@ void Session::forward(Node& node,
                       detail::Completion<error_code, ProposeResult> done) {
   if (node.impl_->is_witness()) return done(Errc::is_witness, {});
   const auto link = link_to(node.executor(), node.impl_, std::move(clock));
-  const auto version = version_of(*link, request);
+  const auto version = check_for(*link, request);
   if (!version) return done(version.error().code(), {});
   runtime::SessionAttempts once{std::move(request), {}, *version, done.call()};
   runtime::attempt(link,
@@ -119,8 +108,8 @@ void Session::forward(Node& node,
 void Session::propose(const std::shared_ptr<Impl>& impl,
                       Bytes command,
                       detail::Completion<error_code, ProposeResult> done) {
-  const auto version = version_of(impl->link(), PlainCommand{command});
-  if (!version) return done(Errc::invalid_argument, {});
+  const auto version = check_for(impl->link(), PlainCommand{command});
+  if (!version) return done(version.error().code(), {});
   boost::asio::post(
       impl->link().strand,
       [impl, command = std::move(command), version = *version, done = std::move(done)]() mutable {

@@ -14,19 +14,10 @@ bool has_ended(const SessionRoute::Done& done) {
 
 }  // namespace
 
-std::shared_ptr<void> WaitingRoom::take_place(std::size_t payload_bytes) {
-  constexpr std::size_t bytes_per_call = 512;
-  const std::size_t bytes = payload_bytes + bytes_per_call;
-  if (used_bytes_ >= limit_bytes_) return nullptr;
-  used_bytes_ += bytes;
-  return {this, [self = shared_from_this(), bytes](void*) { self->used_bytes_ -= bytes; }};
-}
-
 SessionCommands::SessionCommands(std::shared_ptr<SessionLink> link,
                                  const SessionClientOptions& options,
-                                 SessionId id,
-                                 std::shared_ptr<WaitingRoom> room)
-    : link_(std::move(link)), options_(options), id_(id), room_(std::move(room)) {
+                                 SessionId id)
+    : link_(std::move(link)), options_(options), id_(id) {
   if (!opens_itself()) open_ = std::make_shared<Numbers>(Numbers{id});
 }
 
@@ -38,15 +29,18 @@ void SessionCommands::propose(Bytes command,
   if (command.empty()) return done(Errc::invalid_argument, {});
   const Clock::time_point began = now();
   // A session that expired under a command would leave its outcome unknown.
-  if (opens_itself() && began > link_->last_use + options_.session.timeout / 2) open_.reset();
+  if (is_outdated(began)) open_.reset();
   admit({std::move(command), version, std::move(done), began + options_.retry_for});
   send_waiting();
 }
 
 void SessionCommands::admit(Request request) {
+  constexpr std::size_t bytes_per_call = 512;
   if (!is_over_ && is_full()) {
-    if (room_ != nullptr) request.place = room_->take_place(request.command.size());
-    if (request.place == nullptr) return request.done(Errc::overloaded, {});
+    if (!opens_itself() || waiting_bytes_ >= options_.max_waiting_bytes)
+      return request.done(Errc::overloaded, {});
+    request.waiting_bytes = request.command.size() + bytes_per_call;
+    waiting_bytes_ += request.waiting_bytes;
   }
   waiting_.push_back(std::move(request));
 }
@@ -55,8 +49,13 @@ bool SessionCommands::is_full() {
   const std::size_t window = options_.session.max_unanswered;
   const std::size_t sent = open_ == nullptr ? 0 : open_->are_answered.size();
   // Calls that have timed out must not keep others out.
-  if (sent + waiting_.size() == window)
-    std::erase_if(waiting_, [](const Request& each) { return has_ended(each.done); });
+  if (sent + waiting_.size() == window) {
+    std::erase_if(waiting_, [this](const Request& each) {
+      const bool has_left = has_ended(each.done);
+      if (has_left) waiting_bytes_ -= each.waiting_bytes;
+      return has_left;
+    });
+  }
   return sent + waiting_.size() >= window;
 }
 
@@ -74,7 +73,7 @@ bool SessionCommands::has_room(const Numbers& numbers,
 SessionCommands::Request SessionCommands::take_waiting() {
   Request request = std::move(waiting_.front());
   waiting_.pop_front();
-  request.place.reset();
+  waiting_bytes_ -= std::exchange(request.waiting_bytes, 0);
   return request;
 }
 

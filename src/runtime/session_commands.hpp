@@ -1,7 +1,6 @@
 // The commands of one session's client: their numbers, and how many of them are under way.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <deque>
 #include <map>
@@ -12,30 +11,15 @@
 
 namespace raftkit::runtime {
 
-/// The memory for commands that wait beyond SessionOptions::max_unanswered, which several sessions
-/// may share. Thread-safe.
-class WaitingRoom : public std::enable_shared_from_this<WaitingRoom> {
- public:
-  explicit WaitingRoom(std::size_t limit_bytes) : limit_bytes_(limit_bytes) {}
-
-  /// Returns a place that is taken until it is destroyed, or null if the room is full.
-  [[nodiscard]] std::shared_ptr<void> take_place(std::size_t payload_bytes);
-
- private:
-  const std::size_t limit_bytes_;
-  std::atomic<std::size_t> used_bytes_ = 0;
-};
-
 /// Sends only as many commands as the session can keep answers for, judged by the latest answers.
 /// The others wait in their order, and each answer lets more of them go. Owner: the link's strand,
 /// unless a method says otherwise.
 class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
  public:
-  /// With the ID 0, it opens a session whenever it needs one. `room` may be null.
+  /// With the ID 0, it opens a session whenever it needs one.
   SessionCommands(std::shared_ptr<SessionLink> link,
                   const SessionClientOptions& options,
-                  SessionId id,
-                  std::shared_ptr<WaitingRoom> room = nullptr);
+                  SessionId id);
 
   // Any thread may make these calls.
   [[nodiscard]] SessionId id() const { return id_; }
@@ -43,6 +27,10 @@ class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
   void close(detail::Completion<error_code> done);
 
   void propose(Bytes command, std::optional<std::uint32_t> version, SessionRoute::Done done);
+  /// Returns whether the next command would open another session.
+  [[nodiscard]] bool is_outdated(std::chrono::steady_clock::time_point at) const {
+    return opens_itself() && at > link_->last_use + options_.session.timeout / 2;
+  }
   /// Sends a keep-alive when a third of the timeout has passed without use, but not before
   /// `earliest`.
   void arm_keep_alive(std::chrono::steady_clock::time_point earliest = {});
@@ -57,8 +45,8 @@ class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
     Clock::time_point give_up_at;
     bool is_repeated = false;  // in a second session
     bool may_be_applied = false;
-    std::uint64_t sent_behind = 0;     // the first unanswered command when this one was last sent
-    std::shared_ptr<void> place = {};  // in the waiting room
+    std::uint64_t sent_behind = 0;  // the first unanswered command when this one was last sent
+    std::size_t waiting_bytes = 0;  // which it counts while it waits beyond the window
   };
   /// The sequence numbers of one session on the members.
   struct Numbers {
@@ -93,10 +81,10 @@ class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
   const std::shared_ptr<SessionLink> link_;
   const SessionClientOptions options_;
   const SessionId id_;
-  const std::shared_ptr<WaitingRoom> room_;
   std::optional<boost::asio::steady_timer> keep_alive_timer_;
   NumbersPtr open_;  // null: the next command opens a session
   std::deque<Request> waiting_;
+  std::size_t waiting_bytes_ = 0;
   std::size_t answer_bytes_ = 0;  // what the next answer is expected to take
   bool is_opening_ = false;
   bool is_over_ = false;  // closed, or expired

@@ -7,6 +7,22 @@
 
 namespace raftkit::runtime {
 
+namespace {
+
+/// Thread-safe once its calls are added.
+class AllCallers final : public detail::Call {
+ public:
+  [[nodiscard]] bool begin() override { return true; }
+  void take_back() override {}
+  [[nodiscard]] bool has_ended() const override {
+    return std::ranges::all_of(calls, &detail::Call::has_ended);
+  }
+
+  std::vector<detail::CallPtr> calls;
+};
+
+}  // namespace
+
 void SharedWatches::add(WatchCall call, WatchBudget& budget) {
   auto place = budget.take_place(call.group, 0);
   const auto found = watches_.find({call.group, call.question.view(), call.known.view()});
@@ -28,7 +44,11 @@ void SharedWatches::add(WatchCall call, WatchBudget& budget) {
 void SharedWatches::maybe_query(const WatchPtr& watch) {
   if (watch->has_ended() || std::exchange(watch->is_asking_, true)) return;
   ++watch->queries_;
-  port_.query(watch);
+  const auto all = std::make_shared<AllCallers>();
+  for (const Watch::Caller& each : watch->callers_) {
+    if (all->calls.emplace_back(each.done.call()) == nullptr) return port_.query(watch, nullptr);
+  }
+  port_.query(watch, all);
 }
 
 /// A hint that arrives during the query needs no further one, because the request that is parked

@@ -68,8 +68,9 @@ class SharedWatches {
 
   class Port : public base::Interface {
    public:
-    /// It must lead to on_answer(), but not inside the call.
-    virtual void query(const WatchPtr& watch) = 0;
+    /// It must lead to on_answer(), but not inside the call. `call` ends with the last of the
+    /// query's callers, and may be null.
+    virtual void query(const WatchPtr& watch, const detail::CallPtr& call) = 0;
     /// It must lead to on_hint() or end(), unless the watch ends first.
     virtual void park(const WatchPtr& watch) = 0;
     /// The watch has ended while it was parked.

@@ -72,31 +72,11 @@ class HeldSource final : public SnapshotSource {
 
 }  // namespace
 
-void Replica::start_propose(Answer<ProposeResult> answer,
-                            const CallLimits& limits,
-                            Bytes command) const {
-  if (serving::maybe_route(*service_, group_, answer, limits, command)) return;
-  on_node(*service_, group_, std::move(answer), limits, [&](const auto& node, auto token) {
-    if (const auto session = service_->session(group_, node))
-      return session->async_propose(std::move(command), std::move(token));
-    return node->async_propose(std::move(command), std::move(token));
-  });
-}
-
-void Replica::start_forward(Answer<ProposeResult> answer,
-                            const CallLimits& limits,
-                            SessionRequest request) const {
-  if (serving::maybe_route(*service_, group_, answer, limits, request)) return;
-  on_node(*service_, group_, std::move(answer), limits, [&](const auto& node, auto token) {
-    Session::async_forward(
-        *node, node->state_machine().clock_of_sessions(), std::move(request), std::move(token));
-  });
-}
-
 void Replica::start_read(Answer<void> answer,
                          const CallLimits& limits,
                          PositionedReader look) const {
   on_node(*service_, group_, std::move(answer), limits, [&](const auto& node, auto token) {
+    token.target.stopwatch = serving::Stopwatch(HistogramMetric::read_done);
     auto read = keeping_message(token.target.answer, *node, std::move(look));
     node->async_read(std::move(read), std::move(token));
   });
@@ -106,6 +86,7 @@ void Replica::start_read_local(Answer<void> answer,
                                const CallLimits& limits,
                                PositionedReader look) const {
   on_node(*service_, group_, std::move(answer), limits, [&](const auto& node, auto token) {
+    token.target.stopwatch = serving::Stopwatch(HistogramMetric::read_done);
     auto read = keeping_message(token.target.answer, *node, std::move(look));
     node->async_read_local(std::move(read), std::move(token));
   });
@@ -117,7 +98,11 @@ Result<void> Replica::read_here(const CallLimits& limits, const Reader& look) co
   if (&held.node->state_machine() == &witness_state_machine()) return Errc::is_witness;
   auto caught_up = detail::answer_to<void>(callee(), detail::Wait{}, [&](Answer<void> answer) {
     held.node->async_read_index(
-        with_limits(limits, Answering<void>{service_.get(), held, std::move(answer)}));
+        with_limits(limits,
+                    Answering<void>{service_.get(),
+                                    held,
+                                    std::move(answer),
+                                    serving::Stopwatch(HistogramMetric::read_done)}));
   });
   if (!caught_up) return caught_up;
   try {
@@ -185,8 +170,10 @@ void Replica::start_propose_in_term(Answer<ProposeResult> answer,
                                     Term term,
                                     Bytes command) const {
   on_node(*service_, group_, std::move(answer), limits, [&](const auto& node, auto token) {
+    token.target.stopwatch = serving::Stopwatch(HistogramMetric::propose_done);
     const auto clock = node->state_machine().clock_of_sessions();
-    if (clock != nullptr && !command.empty()) {
+    const bool fits = command.size() <= runtime::Group::of(*node).max_command_bytes();
+    if (clock != nullptr && !command.empty() && fits) {
       if (auto plain = encode_plain_command(command, clock->now())) command = *std::move(plain);
       token.target.answer.give =
           [give = std::move(token.target.answer.give)](const Result<ProposeResult>& done) mutable {
@@ -200,6 +187,7 @@ void Replica::start_propose_in_term(Answer<ProposeResult> answer,
 
 void Replica::start_read_index(Answer<Index> answer, const CallLimits& limits) const {
   on_node(*service_, group_, std::move(answer), limits, [&](const auto& node, auto token) {
+    token.target.stopwatch = serving::Stopwatch(HistogramMetric::read_done);
     node->async_read_index(std::move(token));
   });
 }

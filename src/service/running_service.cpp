@@ -13,10 +13,10 @@
 
 #include "base/thread_posix.hpp"
 #include "control/control.hpp"
+#include "placement/placement.hpp"
 #include "runtime/answers.hpp"
 #include "runtime/group.hpp"
 #include "runtime/group_manager.hpp"
-#include "runtime/session_commands.hpp"
 #include "service/renewed_machine.hpp"
 #include "service/standard_input.hpp"
 
@@ -54,7 +54,6 @@ class RunningService::Thread {
 
 RunningService::RunningService(ServiceOptions options)
     : options_(std::move(options)),
-      room_(std::make_shared<runtime::WaitingRoom>(options_.sessions.max_waiting_bytes)),
       callbacks_(std::make_unique<Thread>("raft-callbacks")),
       answers_(std::make_unique<Thread>("raft-answers")),
       network_(std::make_unique<Thread>("raft-network")),
@@ -66,8 +65,11 @@ RunningService::RunningService(ServiceOptions options)
 RunningService::~RunningService() = default;
 
 Result<void> RunningService::start(LaunchOptions options) {
-  options.tune = [this, tune = std::move(options.tune)](NodeOptions& node) {
+  // One group may take half of the bound.
+  const auto held_bytes = std::make_shared<std::size_t>(HostOptions().max_held_bytes);
+  options.tune = [this, held_bytes, tune = std::move(options.tune)](NodeOptions& node) {
     if (tune) tune(node);
+    *held_bytes = std::max(*held_bytes, 2 * std::min(node.max_pending_bytes, SIZE_MAX / 2));
     move_answer(node);
   };
   if (options.state_machine)
@@ -76,6 +78,7 @@ Result<void> RunningService::start(LaunchOptions options) {
   auto member = launch(network_->executor(), std::move(options));
   if (!member) return std::move(member).error();
   member_ = *std::move(member);
+  own_calls_ = std::make_unique<runtime::Calls>(engine(), *held_bytes);
   subscription_ =
       member_->node().subscribe(callbacks_->executor(), [this](const NodeStatus& status) {
         if (options_.on_status) options_.on_status(status);
@@ -107,6 +110,10 @@ Result<void> RunningService::start(HostLaunchOptions options) {
   auto host = launch_host(network_->executor(), std::move(options));
   if (!host) return std::move(host).error();
   host_ = *std::move(host);
+  if (cluster() == nullptr) {
+    own_calls_ = std::make_unique<runtime::Calls>(
+        engine(), runtime::GroupManager::of(host_->host()).options().max_held_bytes);
+  }
   if (options_.on_status) {
     subscription_ = host_->host().subscribe(
         callbacks_->executor(),
@@ -211,14 +218,12 @@ void RunningService::stop() {
 
   leader_work_.join();
   static_cast<void>(is_unused_.wait({}));
-  std::unique_lock lock(mutex_);
-  sessions_.clear();
-  lock.unlock();
 
   if (leaders_) leaders_->finish();
   answers_->finish();
   callbacks_->finish();
   network_->finish();
+  own_calls_.reset();
   subscription_ = {};
   leadership_ = {};
   member_.reset();
@@ -237,33 +242,25 @@ RunningService::Use RunningService::use() {
 
 const char* RunningService::forbids_waiting(std::optional<GroupId> group) const {
   if (network_->is_current()) return "on the thread raft-network";
-  runtime::Engine& engine = host_ ? runtime::GroupManager::of(host_->host()).engine()
-                                  : runtime::Group::of(member_->node()).engine();
-  if (!group && engine.apply_pool().is_only_writer()) return "on the thread raftkit-save";
-  return runtime::ApplyWorker::forbids_waiting(engine.apply_pool(), group)
-             ? "on the thread raftkit-apply"
-             : nullptr;
+  runtime::ApplyPool& pool = engine().apply_pool();
+  if (!group && pool.is_only_writer()) return "on the thread raftkit-save";
+  return runtime::ApplyWorker::forbids_waiting(pool, group) ? "on the thread raftkit-apply"
+                                                            : nullptr;
+}
+
+runtime::Engine& RunningService::engine() const {
+  return host_ ? runtime::GroupManager::of(host_->host()).engine()
+               : runtime::Group::of(member_->node()).engine();
+}
+
+runtime::Calls& RunningService::calls() const {
+  return own_calls_ != nullptr ? *own_calls_ : cluster()->calls();
 }
 
 std::shared_ptr<Node> RunningService::find(GroupId group) const {
   if (host_) return host_->host().find(group);
   if (group != GroupId{0}) return nullptr;
   return {member_, &member_->node()};
-}
-
-std::shared_ptr<Session> RunningService::session(GroupId group, const std::shared_ptr<Node>& node) {
-  auto clock = node->state_machine().clock_of_sessions();
-  if (clock == nullptr) return nullptr;
-  const std::lock_guard lock(mutex_);
-  if (sessions_.size() > prune_at_) {
-    std::erase_if(sessions_, [](const auto& each) { return each.second.node.expired(); });
-    prune_at_ = 2 * sessions_.size();
-  }
-  OwnSession& own = sessions_[group];
-  if (own.node.expired())
-    own = {node,
-           std::make_shared<Session>(Session(*node, std::move(clock), options_.sessions, room_))};
-  return own.session;
 }
 
 boost::asio::io_context& RunningService::context_of_callbacks() {

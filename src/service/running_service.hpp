@@ -4,9 +4,7 @@
 #include <atomic>
 #include <cstddef>
 #include <functional>
-#include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <utility>
 
@@ -17,6 +15,7 @@
 #include "raftkit/service.hpp"
 #include "raftkit/session_client.hpp"
 
+#include "runtime/calls.hpp"
 #include "service/leader_work.hpp"
 
 namespace raftkit::serving {
@@ -52,8 +51,8 @@ class RunningService : public std::enable_shared_from_this<RunningService> {
   /// Names the calling thread if it must not wait for `group`, and otherwise returns null.
   [[nodiscard]] const char* forbids_waiting(std::optional<GroupId> group) const;
   [[nodiscard]] std::shared_ptr<Node> find(GroupId group) const;
-  /// `node` is a result of find(). Returns null if its state machine has no sessions.
-  [[nodiscard]] std::shared_ptr<Session> session(GroupId group, const std::shared_ptr<Node>& node);
+  [[nodiscard]] runtime::Calls& calls() const;
+  [[nodiscard]] runtime::Engine& engine() const;
   template <class Callback>
   void call_back(Callback callback) {
     boost::asio::post(context_of_callbacks(), std::move(callback));
@@ -61,10 +60,6 @@ class RunningService : public std::enable_shared_from_this<RunningService> {
 
  private:
   class Thread;
-  struct OwnSession {
-    std::weak_ptr<Node> node;
-    std::shared_ptr<Session> session;
-  };
 
   [[nodiscard]] boost::asio::io_context& context_of_callbacks();
   /// Makes NodeOptions::answer run on its own thread.
@@ -77,7 +72,6 @@ class RunningService : public std::enable_shared_from_this<RunningService> {
   void lead(GroupId group, Term term, const std::stop_token& stop);
 
   ServiceOptions options_;  // Each of its callbacks is used only by the threads that run it.
-  std::shared_ptr<runtime::WaitingRoom> room_;  // of all sessions
   std::optional<boost::asio::io_context> signals_;
   std::unique_ptr<Thread> callbacks_;
   std::unique_ptr<Thread> answers_;
@@ -86,6 +80,7 @@ class RunningService : public std::enable_shared_from_this<RunningService> {
   std::unique_ptr<Thread> leaders_;
   std::shared_ptr<Instance> member_;
   std::unique_ptr<HostInstance> host_;
+  std::unique_ptr<runtime::Calls> own_calls_;  // null with a placement
   Subscription subscription_;
   LeaderWork leader_work_;
   Subscription leadership_;
@@ -94,10 +89,6 @@ class RunningService : public std::enable_shared_from_this<RunningService> {
   Use own_use_{this, [is_unused = is_unused_](RunningService*) { is_unused(Result<void>()); }};
   const std::weak_ptr<void> uses_ = own_use_;
   std::atomic<bool> is_stopping_ = false;
-
-  std::mutex mutex_;  // guards the members below
-  std::map<GroupId, OwnSession> sessions_;
-  std::size_t prune_at_ = 0;  // the number of sessions at which those of ended replicas are dropped
 };
 
 }  // namespace raftkit::serving

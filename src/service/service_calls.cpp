@@ -16,6 +16,14 @@ Result<void> detail::Callee::check_may_block() const {
 
 namespace serving {
 
+void Stopwatch::stop(RunningService& service, error_code failed) const {
+  if (!done_) return;
+  const int outcome = failed == Errc::commit_unknown ? 2 : static_cast<int>(failed.failed());
+  const std::chrono::duration<double> took = Clock::now() - began_;
+  service.engine().metrics().observe(
+      static_cast<HistogramMetric>(std::to_underlying(*done_) + outcome), took.count());
+}
+
 HeldNode hold(RunningService& service, GroupId group) {
   auto use = service.use();
   return {use, use ? service.find(group) : nullptr};

@@ -18,19 +18,22 @@ struct HeldNode {
 [[nodiscard]] HeldNode hold(RunningService& service, GroupId group);
 [[nodiscard]] Error not_running(RunningService& service, GroupId group);
 
-/// Passes a proposal to the cluster, and returns false if the host has no PlacementOptions.
-[[nodiscard]] bool maybe_route(RunningService& service,
-                               GroupId group,
-                               detail::Answer<ProposeResult>& answer,
-                               const CallLimits& limits,
-                               const Bytes& command);
+/// Measures one call for the histogram of its kind and outcome.
+class Stopwatch {
+ public:
+  Stopwatch() = default;
+  /// `done` is the histogram of the kind's successes.
+  explicit Stopwatch(HistogramMetric done) : done_(done), began_(Clock::now()) {}
 
-/// Does the same for the request of a client's own session.
-[[nodiscard]] bool maybe_route(RunningService& service,
-                               GroupId group,
-                               detail::Answer<ProposeResult>& answer,
-                               const CallLimits& limits,
-                               const SessionRequest& request);
+  /// It needs a use of the service.
+  void stop(RunningService& service, error_code failed) const;
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  std::optional<HistogramMetric> done_;
+  Clock::time_point began_;
+};
 
 /// The completion handler of all calls.
 template <class T>
@@ -47,6 +50,8 @@ struct Answering {
 
   void operator()(Result<T> result) {
     const HeldNode until_return = std::move(held);
+    if (until_return.use != nullptr)
+      stopwatch.stop(*service, result ? error_code() : result.error().code());
     if (!answer.is_callback || until_return.use == nullptr) return answer.give(std::move(result));
     service->call_back([give = std::move(answer.give), result = std::move(result)]() mutable {
       give(std::move(result));
@@ -56,6 +61,7 @@ struct Answering {
   RunningService* service;
   HeldNode held;
   detail::Answer<T> answer;
+  Stopwatch stopwatch = {};
 };
 
 }  // namespace raftkit::serving

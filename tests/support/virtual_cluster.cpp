@@ -292,7 +292,7 @@ void VirtualHost::take_outside_work() {
 Pending<ProposeResult> VirtualHost::begin_proposal(GroupId group, const Bytes& command) const {
   auto pending = make_pending<ProposeResult>();
   if (is_placed()) {
-    placement().propose(
+    placement().calls().propose(
         group, command, ServiceOptions().sessions, {filling(pending), manager().executor()});
   } else if (const auto own = replica(group)) {
     const auto unwrap = [pending](error_code failed, ProposeResult result) {
@@ -317,10 +317,10 @@ std::string VirtualHost::ask(GroupId group, std::string_view command) {
 Result<std::string> VirtualHost::query(GroupId group, std::string_view question) {
   const auto pending = make_pending<Bytes>();
   if (is_placed()) {
-    placement().query(group,
-                      Bytes::copy_of(question),
-                      {SessionClientOptions().retry_for},
-                      {filling(pending), manager().executor()});
+    placement().calls().query(group,
+                              Bytes::copy_of(question),
+                              SessionClientOptions().retry_for,
+                              {filling(pending), manager().executor()});
   } else {
     replica(group)->query(Bytes::copy_of(question), {}, filling(pending));
   }
@@ -338,7 +338,7 @@ Pending<Bytes> VirtualHost::begin_watch(GroupId group,
                           Bytes::copy_of(known),
                           {filling(pending), manager().executor()}};
   if (is_unchanged != nullptr) *is_unchanged = call.is_unchanged;
-  is_placed() ? placement().watch(std::move(call), {SessionClientOptions().retry_for})
+  is_placed() ? placement().watch(std::move(call), SessionClientOptions().retry_for)
               : replica(group)->watches().watch(std::move(call));
   return pending;
 }
@@ -367,7 +367,7 @@ void VirtualHost::take_leadership(GroupId group) {
 
 Result<ProposeResult> VirtualHost::forward(GroupId group, const SessionRequest& request) {
   const auto pending = make_pending<ProposeResult>();
-  placement().forward(
+  placement().calls().forward(
       group, request, SessionClientOptions().retry_for, {filling(pending), manager().executor()});
   return cluster_.get(pending);
 }

@@ -1,7 +1,9 @@
 // The part of an interruptible call that the code which carries it out sees.
 #pragma once
 
+#include <chrono>
 #include <memory>
+#include <optional>
 
 namespace raftkit::detail {
 
@@ -21,6 +23,8 @@ class Call {
   virtual void take_back() = 0;
   /// Returns whether the caller has its answer.
   [[nodiscard]] virtual bool has_ended() const = 0;
+  /// Returns for how long the caller still waits, if it has a timeout.
+  [[nodiscard]] virtual std::optional<std::chrono::nanoseconds> time_left() const { return {}; }
 };
 
 /// Null for a call that nothing can interrupt.

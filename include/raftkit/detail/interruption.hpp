@@ -47,6 +47,7 @@ class Interruption final : public Call, public std::enable_shared_from_this<Inte
   [[nodiscard]] bool begin() override;
   void take_back() override;
   [[nodiscard]] bool has_ended() const override { return state_ == State::ended; }
+  [[nodiscard]] std::optional<std::chrono::nanoseconds> time_left() const override;
 
  private:
   enum class State : std::uint8_t { waiting, begun, ended };
@@ -57,6 +58,7 @@ class Interruption final : public Call, public std::enable_shared_from_this<Inte
   std::weak_ptr<Initiation> initiation_;
   std::function<void(error_code)> answer_;
   std::atomic<State> state_;
+  std::optional<std::chrono::steady_clock::time_point> deadline_;
 };
 
 /// A handler's cancellation slot, if Boost has such a thing.

@@ -144,7 +144,7 @@ void SimClients::begin_routed(std::size_t client) {
       finish(code, proposed.index, proposed.result);
     };
     const Bytes command = ListCommand{input.key, id}.encode(draw_padding());
-    return layer.propose(group_.id, command, options, {done, layer.executor()});
+    return layer.calls().propose(group_.id, command, options, {done, layer.executor()});
   }
   const auto done = [finish](const Result<Bytes>& encoded) {
     const auto answer = base::decode_record<ListAnswer>(encoded);
@@ -152,7 +152,7 @@ void SimClients::begin_routed(std::size_t client) {
     finish({}, answer->first, answer->second);
   };
   const Bytes query = Bytes::copy_of(std::string(1, static_cast<char>(input.key)));
-  layer.query(group_.id, query, {options.retry_for}, {done, layer.executor()});
+  layer.calls().query(group_.id, query, options.retry_for, {done, layer.executor()});
 }
 
 void SimClients::propose(std::uint64_t id, SimReplica& node, std::uint64_t number) {

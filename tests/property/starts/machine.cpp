@@ -240,7 +240,7 @@ Pending<void> Machine::write(GroupId group, const std::string& word) {
   if (run_->host == nullptr) {
     node().async_propose(Bytes::copy_of(word), done);
   } else {
-    placement().propose(
+    placement().calls().propose(
         group, Bytes::copy_of(word), {.retry_for = seconds(2)}, {done, engine().executor()});
   }
   return pending;
@@ -252,7 +252,7 @@ Pending<Bytes> Machine::read(GroupId group) {
   if (run_->host == nullptr) {
     runtime::Group::of(node()).query({}, {}, done);
   } else {
-    placement().query(group, {}, {seconds(2)}, {done, engine().executor()});
+    placement().calls().query(group, {}, seconds(2), {done, engine().executor()});
   }
   return pending;
 }

@@ -25,7 +25,7 @@ TEST_CASE_METHOD(Cutting, "Only a torn backup has a command that follows the fir
     std::call_once(once, [&] {
       const detail::Awaited<ProposeResult> done;
       placement::Placement& layer = host(2).placement();
-      layer.propose(kSecond, Bytes::copy_of("a"), {}, {done, layer.executor()});
+      layer.calls().propose(kSecond, Bytes::copy_of("a"), {}, {done, layer.executor()});
       static_cast<void>(done.wait({}));
     });
   };

@@ -98,7 +98,7 @@ TEST_CASE("A parked request ends soon after its caller has left") {
                           {with_limits({.stop = stop[0].get_token()}, [](const Result<Bytes>&) {}),
                            cluster.host().manager().executor(),
                            detail::Effect::read}};
-  is_placed ? cluster.host().placement().watch(std::move(call), {seconds(30)})
+  is_placed ? cluster.host().placement().watch(std::move(call), seconds(30))
             : cluster.host().replica({})->watches().watch(std::move(call));
   cluster.pass(seconds(200));
   CHECK(cluster.has_parked());

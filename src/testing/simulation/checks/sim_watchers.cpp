@@ -42,7 +42,7 @@ void SimWatchers::begin(Watcher& watcher) {
     placement::Placement& layer = host->placement();
     return layer.watch(
         {group_.id, watcher.question, watcher.known, {done, layer.executor(), effect}},
-        {SessionClientOptions().retry_for});
+        SessionClientOptions().retry_for);
   }
   const std::vector<SimReplica*> serving = group_.serving();
   if (serving.empty()) return;

@@ -123,7 +123,7 @@ void SimLastingFaults::call(SimHost& host, GroupId group) {
   if (!host.is_responsive()) return;
   std::size_t& open = open_calls_[{host.id(), group}];
   ++open;
-  host.placement().propose(
+  host.placement().calls().propose(
       group,
       ListCommand{kSpareList, world_.next_operation++}.encode(0),
       {world_.settings.session},

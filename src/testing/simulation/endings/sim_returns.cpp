@@ -540,7 +540,7 @@ void SimReturns::call(SimHost& host, GroupId group) {
         });
       };
   const Bytes command = ListCommand{kSpareList, world_.next_operation++}.encode(0);
-  host.placement().propose(
+  host.placement().calls().propose(
       group, command, {world_.settings.session}, {done, host.placement().executor()});
 }
 

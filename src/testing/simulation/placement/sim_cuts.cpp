@@ -36,10 +36,10 @@ void SimCuts::propose(const std::weak_ptr<Backup>& weak, std::uint32_t left) {
     propose(backup, left - 1);
   };
   placement::Placement& layer = host->placement();
-  layer.propose(group,
-                ListCommand{kSpareList, world_.next_operation++}.encode(0),
-                {world_.settings.session},
-                {done, layer.executor()});
+  layer.calls().propose(group,
+                        ListCommand{kSpareList, world_.next_operation++}.encode(0),
+                        {world_.settings.session},
+                        {done, layer.executor()});
 }
 
 void SimCuts::begin(const BackupPtr& backup) {

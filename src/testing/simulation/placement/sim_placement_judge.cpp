@@ -241,7 +241,7 @@ void SimPlacementJudge::require_service() {
       calls->at(key) = failed ? Call::due : Call::answered;
     };
     const Bytes command = ListCommand{kSpareList, world_.next_operation++}.encode(0);
-    host.placement().propose(
+    host.placement().calls().propose(
         group.id, command, {world_.settings.session}, {done, host.placement().executor()});
     return false;
   };
