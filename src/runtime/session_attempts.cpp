@@ -43,7 +43,7 @@ class Attempts : public std::enable_shared_from_this<Attempts> {
     if (code == Errc::commit_unknown || code == Errc::message_too_large)
       plan_.may_be_applied = true;
     if (code == Errc::message_too_large)
-      return finish(code, {.response = Bytes::copy_of(kAnswerTooLarge)});
+      return finish(code, {SessionStatus::applied, {}, Bytes::copy_of(kAnswerTooLarge)});
     if (Repetition::may_pass(code)) return retry(code);
     if (code) return finish(code);
     auto answer = decode_session_answer(result.result);

@@ -133,6 +133,33 @@ TEST_CASE_METHOD(Cutting, "A replica that has moved away keeps its state for the
   CHECK(state_of(kFirst, *taken) == "1");
 }
 
+TEST_CASE_METHOD(Cutting,
+                 "A replica that has moved away gives its state up if its host is needed") {
+  const ClusterCutPtr taken = must(cut());
+  host(3).start();
+  must(host(2).change({.retired = {{host(0).id(), true}}, .paused = false}));
+  await([&] { return host(0).replica(kFirst) == nullptr; });
+
+  host(3).kill();
+  must(host(2).change({.retired = {{host(0).id(), false}, {host(3).id(), true}}}));
+
+  await([&] { return host(0).replica(kFirst) != nullptr; });
+  CHECK(state_of(kFirst, *taken) == "lost");
+}
+
+TEST_CASE_METHOD(Cutting, "A cut ends when its reader makes no progress") {
+  const ClusterCutPtr taken = must(cut());
+  host(2).placement().keep(taken, 60);
+  pass(seconds(50));
+  host(2).placement().keep(taken, 60);
+  pass(seconds(50));
+  CHECK(state_of(kFirst, *taken) == "1");
+
+  pass(seconds(15));
+
+  CHECK(state_of(kSecond, *taken) == "lost");
+}
+
 TEST_CASE_METHOD(Cutting, "A state that a snapshot has replaced is not taken for the cut's") {
   const ClusterCutPtr taken = must(cut());
   cut_off(host(0));

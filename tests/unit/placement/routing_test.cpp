@@ -94,6 +94,20 @@ TEST_CASE("An empty command is refused before the program is asked for its versi
   CHECK_FALSE(has_seen_empty);
 }
 
+TEST_CASE("A call finds a group that another host has just added, and no other") {
+  VirtualCluster cluster(3);
+  cluster.found();
+  must(cluster[0].change({.paused = true}));
+  VirtualHost& remote = cluster[3].start();
+  remote.ask({});
+
+  must(cluster[0].change({.added = {{GroupId{7}, {}}}, .paused = false}));
+
+  CHECK(remote.ask(GroupId{7}) == "1");
+  CHECK(error_of(remote.propose(GroupId{8}, "a")) == Errc::not_found);
+  CHECK(error_of(remote.query(GroupId{8})) == Errc::not_found);
+}
+
 TEST_CASE("A routed forward() needs sessions") {
   VirtualCluster cluster(1);
   cluster.placement->replicas = 1;

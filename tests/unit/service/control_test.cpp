@@ -1,36 +1,10 @@
 // The commands of raftkit-ctl that depend on the program. tests/control has the others.
-#include <unistd.h>
-
-#include "base/records.hpp"
-#include "control/local_socket.hpp"
-#include "control/protocol.hpp"
 #include "support/temporary_directory.hpp"
-#include "unit/service/services.hpp"
+#include "unit/service/tool.hpp"
 
 namespace raftkit::test::operated {
 
 using Catch::Contains;
-
-/// Sends a command for group 0, and returns all bytes of the replies.
-std::string ctl(const Services& services,
-                std::size_t member,
-                const std::vector<std::string>& words,
-                bool discards_data = false,
-                bool is_confirmed = true) {
-  const auto socket = control::connect_locally(services.member(member).member.data_dir);
-  if (!socket) return socket.error().message();
-  const std::string frame =
-      control::frame_of(base::encode_record(control::Request{.words = words,
-                                                             .group = GroupId{0},
-                                                             .is_confirmed = is_confirmed,
-                                                             .discards_data = discards_data}));
-  CHECK(::write(*socket, frame.data(), frame.size()) > 0);
-  std::string replies;
-  for (char next = 0; ::read(*socket, &next, 1) == 1;)
-    replies += next;
-  ::close(*socket);
-  return replies;
-}
 
 TEST_CASE("A program refuses single commands, also from another member, or turns the tool off") {
   Services services(3);

@@ -44,7 +44,7 @@ TEST_CASE("More callers and larger answers than a session admits cost few furthe
   CHECK(must(service.status()).applied.value < commands + 100);
 }
 
-TEST_CASE("Commands wait beyond max_unanswered within one bound for all groups") {
+TEST_CASE("Commands wait beyond max_unanswered within a bound for each group") {
   constexpr int groups = 2;
   constexpr int commands = 1'100;
   constexpr std::size_t command_bytes = 1'024;
@@ -64,7 +64,7 @@ TEST_CASE("Commands wait beyond max_unanswered within one bound for all groups")
   SECTION("with room for ten commands") {
     more.sessions = {.session = {.max_unanswered = 64},
                      .max_waiting_bytes = 10 * (command_bytes + 512)};
-    taken = groups * 64 + 10;
+    taken = groups * (64 + 10);
   }
   std::atomic<int> refused = 0;
   std::atomic<int> applied = 0;
