@@ -37,7 +37,7 @@ class Sharing : private SharedWatches::Port {
   runtime::WatchBudget budget;
 
  private:
-  void query(const SharedWatches::WatchPtr& asked) override {
+  void query(const SharedWatches::WatchPtr& asked, const detail::CallPtr& /*call*/) override {
     watch = asked;
     steps_ += "q";
   }
