@@ -363,6 +363,8 @@ struct NodeStatus {
   bool history_contested = false;
   /// The term of the last entry in the log.
   Term last_term = {};
+  /// This node cannot catch up, because its disk has no room for the leader's snapshot.
+  bool lacks_room_for_snapshot = false;
 };
 
 /// A subscription to changes of status, which ends when this object is destroyed. Any thread may

@@ -34,6 +34,7 @@ void update_status(NodeStatus& status, const driver::Driver& driver, const RaftS
   status.has_verdict = driver.probation().verdict().has_value();
   status.differing_peers = driver.differing_peers();
   status.history_contested = status.differing_peers > 0 && driver.reports().has_rival();
+  status.lacks_room_for_snapshot = driver.reports().lacks_room_for_snapshot();
   status.followers.clear();
   for (const ProgressStatus& each : raft.progress) {
     if (!runs || each.node == raft.id) continue;

@@ -10,6 +10,7 @@ import re
 import shutil
 import subprocess
 import sys
+import time
 
 from harness.api_client import expect_equal, prefix
 from harness.bad_days import (MIB, Member, ctl, enter_mount_namespace, exit_status, fill_disk, members_of, restore, small_disks,
@@ -25,10 +26,11 @@ NO_SPACE = r'etcd_debugging_server_alarms{alarm_type="NOSPACE".*}'
 def put_until(member: Member, is_full, *, has_small_values: bool = False) -> None:
     """Eight clients write new keys."""
     numbers = itertools.count()
+    deadline = time.monotonic() + 240 * SLOWDOWN
 
     def write(_: int) -> None:
         while not is_full():
-            if (number := next(numbers)) > 20000:
+            if (number := next(numbers)) > 20000 or time.monotonic() > deadline:
                 raise Failed("the member is never full")
             values = [LARGE[at:at + 900] for at in range(0, 128000, 1000)] if has_small_values else [LARGE]
             member.post("kv/txn", success=[{"request_put": {"key": b"bulk/%d/%d" % (number, part), "value": value}}
@@ -238,6 +240,7 @@ def snapshot_waits_for_space(cluster: Cluster) -> None:
         overwrite(member, 50, 90)
         cluster.start_member(2)
         Member(cluster, 2).wait_for_log("snapshot_no_space")
+        wait_until("the member counts as full", lambda: Member(cluster, 2).metric(NO_SPACE) == 1)
         needed = int(re.findall(r"needs at least (\d+) bytes", cluster.log(2))[-1])
         filler.unlink()
         fill_disk(cluster, 2, left_mib=needed // MIB + 2)

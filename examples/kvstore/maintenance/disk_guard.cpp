@@ -41,6 +41,8 @@ void DiskGuard::check() {
 
 void DiskGuard::on_checked(bool is_full, std::uint64_t missing_bytes, const char* advice) {
   is_checking_ = false;
+  // A member that cannot catch up is of no more use to a quorum than one that cannot write.
+  is_full = is_full || context_.replica.status().lacks_room_for_snapshot;
   is_full_ = is_full;
   update_refusal();
   if (missing_bytes > 0 && !std::exchange(is_logged_, true)) {

@@ -116,6 +116,9 @@ class ReportExchange {
   [[nodiscard]] std::optional<NodeId> member_ahead() const;
   /// Returns this member's own health, or the last one that `member` has reported, or else `works`.
   [[nodiscard]] MemberHealth health_of(NodeId member) const;
+  [[nodiscard]] bool lacks_room_for_snapshot() const {
+    return own_snapshot_.error == Errc::out_of_space;
+  }
   /// Returns whether this follower's condition has changed since its last report to the leader.
   [[nodiscard]] bool owes_leader_a_report() const;
   /// Returns whether a connected peer has yet to confirm a report, or awaits an echo (X3).

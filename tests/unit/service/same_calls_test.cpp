@@ -91,8 +91,7 @@ TEST_CASE("A call has the same outcome on a member and on each kind of host") {
     CHECK_THAT(given ? std::string(given->view()) : given.error().message(), Contains(row.text));
   }
 
-  CHECK(deployment.caller().stored_groups().empty() ==
-        (mode == Mode::member || mode == Mode::placed_elsewhere));
+  CHECK(deployment.caller().stored_groups().empty() == (mode == Mode::placed_elsewhere));
   CHECK_THAT(deployment.metrics.text(),
              Contains(R"(test_raft_call_seconds_count{kind="query",outcome="failed"})") &&
                  Contains(R"(test_raft_call_seconds_count{kind="propose",outcome="unknown"} 0)") &&
