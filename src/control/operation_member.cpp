@@ -164,6 +164,13 @@ Operation::Outcome Operation::back_up_cluster(const std::string& path) {
 Operation::Outcome Operation::back_up_replica(const std::string& path, bool is_current) {
   BackupOptions options = file_options();
   options.may_be_stale = request_.may_be_stale;
+  // The host can neither erase nor start a replica that the backup holds.
+  options.progress = [report = options.progress, engine = target_.engine, id = group()](
+                         const BackupProgress& own) {
+    if (engine->find(id) == nullptr)
+      throw std::runtime_error("the replica has stopped or moved: back up another replica");
+    report(own);
+  };
   const auto written = call<BackupInfo>(
       [&](auto token) { node_->async_backup(path, options, std::move(token.target)); });
   if (!written && written.error() == Errc::not_supported)

@@ -71,9 +71,10 @@ class FetchedState final : public SnapshotSource {
           fetched(Fetched(asked, std::move(piece)));
         });
     Result<Fetched> given = Errc::timed_out;
+    on_progress_();
     while (!given && given.error() == Errc::timed_out) {
-      on_progress_();
       given = fetched.wait(stop_, cluster_.election_timeout());
+      if (meta_.membership == nullptr) on_progress_();  // The first piece may take long.
     }
     std::tie(host_, piece_) = given ? *given : Fetched({}, given.error());
     if (!piece_) return;

@@ -111,6 +111,7 @@ void LocalCalls::take(runtime::Topic topic, NodeId from, const GroupCall& call, 
   constexpr std::uint64_t longest_timeout = milliseconds(std::chrono::days(1)).count();
   if (call.timeout_milliseconds.value_or(longest_timeout) < longest_timeout)
     caller->deadline = site_.clock() + milliseconds(*call.timeout_milliseconds);
+  caller->has_left = call.timeout_milliseconds == 0U;
   remote_.push_back(caller);
   if (topic == runtime::Topic::query)
     return query(call.group, call.payload, caller, std::move(done));

@@ -216,6 +216,9 @@ void Router::send_query(GroupId group,
 }
 
 void Router::query_for(Query query, Answer done) {
+  auto counted = count(query.group, query.question);
+  if (!counted) return done(counted.error());
+  query.question = *std::move(counted);
   const GroupId group = query.group;
   const std::chrono::milliseconds retry_for = query.retry_for;
   when_open(group, retry_for, std::move(done), [this, query = std::move(query)](Answer begun) {
@@ -224,9 +227,6 @@ void Router::query_for(Query query, Answer done) {
 }
 
 void Router::begin_query(Query query, Answer done) {
-  auto counted = count(query.group, query.question);
-  if (!counted) return done(counted.error());
-  query.question = *std::move(counted);
   const std::chrono::steady_clock::time_point give_up_at(site_.clock() + query.retry_for);
   attempt_query(std::make_shared<RepeatedQuery>(
       RepeatedQuery{std::move(query), std::move(done), give_up_at}));
@@ -235,7 +235,8 @@ void Router::begin_query(Query query, Answer done) {
 /// A query changes nothing, so each error that is not its own may pass on another replica.
 void Router::attempt_query(const std::shared_ptr<RepeatedQuery>& query) {
   const auto& [group, question, retry_for, call] = query->query;
-  if (is_closed_ || site_.is_stopping()) return query->done(Errc::stopped);
+  if (is_closed_ || site_.is_stopping() || (call != nullptr && call->has_ended()))
+    return query->done(Errc::stopped);
   if (const Errc refusal = refusal_of(group); refusal != Errc{} && site_.is_informed())
     return query->done(refusal);
   const NodeId host = pick(group);
@@ -282,6 +283,7 @@ void Router::ask(NodeId host,
   if (!id) {
     if (id.error() == Errc::message_too_large)
       return done({.error = Errc::command_too_large, .is_final = true});
+    if (caller != nullptr && topic == runtime::Topic::propose) caller->take_back();
     const Errc error = id.error() == Errc::overloaded ? Errc::overloaded : Errc::no_leader;
     return done({.error = error, .is_unsent = true});
   }
@@ -302,15 +304,14 @@ void Router::ask(NodeId host,
 /// The other host still answers each of these calls.
 void Router::withdraw_left() {
   std::map<NodeId, Withdrawal> withdrawals;
-  std::erase_if(asked_, [&](const auto& each) {
-    const auto& [host, caller] = each.second;
-    const bool has_left = caller->has_ended();
-    if (has_left) withdrawals[host].numbers.push_back(each.first);
-    return has_left;
-  });
+  for (const auto& [number, asked] : asked_) {
+    if (asked.second->has_ended()) withdrawals[asked.first].numbers.push_back(number);
+  }
   for (const auto& [host, withdrawal] : withdrawals) {
-    static_cast<void>(
-        site_.requests().send(host, runtime::Topic::withdrawal, base::encode_record(withdrawal)));
+    if (!site_.requests().send(host, runtime::Topic::withdrawal, base::encode_record(withdrawal)))
+      continue;
+    for (const std::uint64_t number : withdrawal.numbers)
+      asked_.erase(number);
   }
 }
 

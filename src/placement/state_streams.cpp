@@ -70,6 +70,7 @@ void StateStreams::begin_step(Stream& stream) {
 void StateStreams::answer(std::uint64_t id) {
   Stream& stream = streams_.at(id);
   if (stream.is_busy || !stream.reply) return;
+  if (is_overdue(stream)) return drop(id, stream);
   const auto cut = stream.cut ? stream.cut->lock() : nullptr;
   if (cut != nullptr && cut->capture) return cut->capture();
   begin_step(stream);
@@ -126,30 +127,35 @@ bool StateStreams::is_spare(GroupId group) const {
                                 site_.rules().replicas);
 }
 
+/// The reader's own progress must not keep the group short of a replica.
+bool StateStreams::is_overdue(const Stream& stream) const {
+  return stream.needed_since && site_.now() >= *stream.needed_since + 10 * site_.timeout_ticks();
+}
+
 /// A replica that has stopped cannot be erased or started while a stream holds it. That does no
 /// harm to a spare one, and without it a backup could not outlast a long rebalancing.
 bool StateStreams::is_left(Stream& stream) const {
   if (site_.is_stopping() || (stream.cut && stream.cut->expired())) return true;
-  const bool runs = site_.find(stream.group) != nullptr;
-  // The reader's own progress must not keep the group short of a replica.
-  if (!runs && !is_spare(stream.group)) {
-    if (!stream.needed_since) stream.needed_since = site_.now();
-    return site_.now() >= *stream.needed_since + 10 * site_.timeout_ticks();
-  }
-  stream.needed_since.reset();
+  if (stream.needed_since) return is_overdue(stream);
   if (stream.cut) stream.used_at = site_.now();
   return site_.now() >= stream.used_at + 60 * site_.timeout_ticks();
 }
 
 void StateStreams::tick() {
   for (auto& [id, stream] : streams_) {
-    if (stream.is_busy || !is_left(stream)) continue;
-    begin_step(stream);
-    site_.in_background([this, number = id, &source = stream.source] {
-      source.reset();
-      site_.in_strand([this, number] { end_step(number, Errc::stopped); });
-    });
+    const bool is_needed = site_.find(stream.group) == nullptr && !is_spare(stream.group);
+    stream.needed_since =
+        is_needed ? std::optional(stream.needed_since.value_or(site_.now())) : std::nullopt;
+    if (!stream.is_busy && is_left(stream)) drop(id, stream);
   }
+}
+
+void StateStreams::drop(std::uint64_t id, Stream& stream) {
+  begin_step(stream);
+  site_.in_background([this, id, &source = stream.source] {
+    source.reset();
+    site_.in_strand([this, id] { end_step(id, Errc::stopped); });
+  });
 }
 
 }  // namespace raftkit::placement

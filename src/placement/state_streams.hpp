@@ -61,7 +61,9 @@ class StateStreams {
   void begin_step(Stream& stream);
   void answer(std::uint64_t id);
   [[nodiscard]] bool is_spare(GroupId group) const;
+  [[nodiscard]] bool is_overdue(const Stream& stream) const;
   [[nodiscard]] bool is_left(Stream& stream) const;
+  void drop(std::uint64_t id, Stream& stream);
   void read(std::uint64_t id, Stream& stream);
   void end_step(std::uint64_t id, const Result<StatePiece>& piece);
 

@@ -33,6 +33,15 @@ Result<void> Calls::check_elsewhere(GroupId /*group*/, const SessionRequest& /*r
   return Errc::stopped;
 }
 
+Result<Bytes> Calls::count(GroupId group, const Bytes& bytes) {
+  constexpr std::size_t bytes_per_call = 1'024;
+  if (!memory_->take(group, bytes.size() + bytes_per_call)) return Errc::overloaded;
+  const std::shared_ptr<const void> owner(this, [memory = memory_, group, bytes](const void*) {
+    memory->give_back(group, bytes.size() + bytes_per_call);
+  });
+  return Bytes::aliasing(owner, bytes.span());
+}
+
 void Calls::propose(GroupId group, Bytes command, const SessionClientOptions& options, Done done) {
   if (command.empty()) return done(Errc::invalid_argument, {});
   const auto own = engine_.find(group);
@@ -43,12 +52,11 @@ void Calls::propose(GroupId group, Bytes command, const SessionClientOptions& op
     return own->propose_on(
         std::move(terms), std::move(command), Group::completing(std::move(done)));
   }
-  auto start =
-      [this, group, command = std::move(command), version = *version, options](Done begun) {
-        auto counted = count(group, command);
-        if (!counted) return fail(begun, counted.error());
-        session_of(group, options).propose(*std::move(counted), version, std::move(begun));
-      };
+  auto counted = count(group, command);
+  if (!counted) return fail(done, counted.error());
+  auto start = [this, group, held = *std::move(counted), version = *version, options](Done begun) {
+    session_of(group, options).propose(held, version, std::move(begun));
+  };
   when_open(group, options.retry_for, std::move(done), std::move(start));
 }
 
@@ -58,20 +66,19 @@ void Calls::forward(GroupId group, SessionRequest request, milliseconds retry_fo
     return done(own->is_witness() ? Errc::is_witness : Errc::invalid_argument, {});
   const auto version = check(group, own.get(), request);
   const auto encoded = version ? encode_session_request(request, 0) : version.error();
-  if (!encoded) return fail(done, encoded.error());
+  const auto counted = encoded ? count(group, *encoded) : encoded;
+  if (!counted) return fail(done, counted.error());
   const milliseconds patience = is_routed() ? retry_for : milliseconds(0);
-  auto start = [this, group, request = std::move(request), version, encoded, patience](Done begun) {
-    auto counted = count(group, *encoded);
-    if (!counted) return fail(begun, counted.error());
+  auto start = [this, group, request = std::move(request), version, counted, patience](Done begun) {
     const auto link = link_to(group);
     SessionAttempts attempts{request, link->route->now() + patience, *version, begun.call()};
-    attempt(link,
-            std::move(attempts),
-            [counted = *std::move(counted), done = std::move(begun)](
-                error_code failed, const SessionAnswer& answer) mutable {
-              if (answer.index.value == kNoSession.value) return done(Errc::invalid_argument, {});
-              done(failed, {answer.index, answer.response});
-            });
+    attempt(
+        link,
+        std::move(attempts),
+        [counted, done = std::move(begun)](error_code failed, const SessionAnswer& answer) mutable {
+          if (answer.index.value == kNoSession.value) return done(Errc::invalid_argument, {});
+          done(failed, {answer.index, answer.response});
+        });
   };
   when_open(group, retry_for, std::move(done), std::move(start));
 }
@@ -116,15 +123,6 @@ std::shared_ptr<SessionRoute> Calls::route_to(GroupId group) {
 std::shared_ptr<SessionLink> Calls::link_to(GroupId group) {
   return std::make_shared<SessionLink>(
       SessionLink{engine_.executor(), engine_.strand(), route_to(group)});
-}
-
-Result<Bytes> Calls::count(GroupId group, const Bytes& bytes) {
-  constexpr std::size_t bytes_per_call = 1'024;
-  if (!memory_->take(group, bytes.size() + bytes_per_call)) return Errc::overloaded;
-  const std::shared_ptr<const void> owner(this, [memory = memory_, group, bytes](const void*) {
-    memory->give_back(group, bytes.size() + bytes_per_call);
-  });
-  return Bytes::aliasing(owner, bytes.span());
 }
 
 /// Each attempt that is under way holds its session.

@@ -40,10 +40,9 @@ class Calls : public base::Interface {
  protected:
   using Opened = base::UniqueFunction<void(error_code)>;
 
+  // Any thread calls these four.
   /// Returns `bytes`, which count against the bound for as long as they exist. Errors: overloaded.
   [[nodiscard]] Result<Bytes> count(GroupId group, const Bytes& bytes);
-
-  // Any thread calls these three.
   virtual void in_strand(Engine::Work work) { engine_.in_strand({nullptr, std::move(work)}); }
   /// Checks a request for a group that has no replica here.
   [[nodiscard]] virtual Result<void> check_elsewhere(GroupId group,

@@ -39,6 +39,9 @@ std::uint64_t HostRequests::next_id(Topic topic) {
 
 Result<std::uint64_t> HostRequests::send(NodeId host, Topic topic, const Bytes& request) {
   if (!can_reach(host)) return is_stopped_ ? Errc::stopped : Errc::peer_unreachable;
+  // New calls would take the room for which a large reply waits.
+  if ((topic == Topic::propose || topic == Topic::query) && !backlogs_[host].replies.empty())
+    return Errc::overloaded;
   const std::uint64_t id = next_id(topic);
   const auto sent = uses_group_0(host) ? engine_.send_reply({}, host, id | kRequestMark, request)
                                        : engine_.send_request(kHostListGroup, host, id, request);

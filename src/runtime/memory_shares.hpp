@@ -19,14 +19,16 @@ class MemoryShares {
   [[nodiscard]] bool take(GroupId group, std::size_t bytes) {
     const std::lock_guard lock(mutex_);
     std::size_t& held = held_[group];
-    if (memory_.refuses(held)) return false;
-    memory_.update(held, held + bytes);
-    return true;
+    const bool is_taken = !memory_.refuses(held);
+    if (is_taken) memory_.update(held, held + bytes);
+    if (held == 0) held_.erase(group);
+    return is_taken;
   }
   void give_back(GroupId group, std::size_t bytes) {
     const std::lock_guard lock(mutex_);
     std::size_t& held = held_.at(group);
     memory_.update(held, held - bytes);
+    if (held == 0) held_.erase(group);
   }
   [[nodiscard]] bool is_used() {
     const std::lock_guard lock(mutex_);
