@@ -335,11 +335,11 @@ class Node {
   /// itself. It has no effect on any other repair. Threads: any.
   void report_intact();
 
-  /// Replaces this replica's state with that of `source`, or of any sound member. It only logs a
-  /// warning if the replica is sound and the latest comparison does not dispute its state.
-  /// During a dispute, `source` is required if there is a choice, and the group needs a leader
-  /// whose log can bring the source up to date. NodeStatus::health shows the progress. Threads:
-  /// any.
+  /// Replaces this replica's state with that of `source`, or of any sound member. Without `source`,
+  /// it only logs a warning if the replica is sound and the latest comparison does not dispute its
+  /// state. During a dispute, `source` is required if there is a choice, and the group needs a
+  /// leader whose log can bring the source up to date. NodeStatus::health shows the progress.
+  /// Threads: any.
   void repair(std::optional<NodeId> source = {});
 
   /// Frees disk space in the background: takes a snapshot and drops the retained log, as the node

@@ -139,6 +139,9 @@ class StateMachine {
   /// therefore needs disk space for its old state, the stored snapshot, and whatever its sink
   /// writes; the stored snapshot is removed afterwards. For a state machine in memory the store
   /// holds the previous snapshot until the new one is complete, and then keeps the new one.
+  ///
+  /// A new replica in memory calls restore() once to learn whether it works, and drops that sink
+  /// unused. So change nothing before the sink's first write or its commit.
   [[nodiscard]] virtual Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta);
 
   /// Answers Replica::query() and Replica::watch(), which may come from another host. It runs as a

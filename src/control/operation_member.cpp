@@ -200,10 +200,12 @@ Operation::Outcome Operation::repair() {
     source = member->id;
   }
   const NodeStatus status = node_->status();
-  if (status.health == ReplicaHealth::sound &&
+  // Without digests, a restart or another member's repair can end a dispute about a wrong state.
+  if (status.health == ReplicaHealth::sound && !source &&
       (status.comparison == nullptr || !status.comparison->is_disputed()))
     return Error(Errc::invalid_argument,
-                 "this replica is healthy, and no comparison disputes its state");
+                 "this replica is healthy, and no comparison disputes its state: to replace it "
+                 "all the same, name the member with the correct state");
   if (auto question = ask("The state on " + view_.name_of(view_.self) + " is replaced by that of " +
                           (source ? word(1) : "another member") +
                           ". Data that exist only in this copy are lost."))

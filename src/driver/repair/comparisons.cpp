@@ -106,8 +106,11 @@ void Comparisons::on_verdict(const DigestNote& note) {
 void Comparisons::judge_if_complete(Round& round) {
   if (round.is_judged || !round.deadline) return;
   const Membership& members = *state_.membership();
+  const auto is_missing = [&](NodeId member) {
+    return !members.is_witness(member) && !round.answers.contains(member);
+  };
   const auto is_awaited = [&](NodeId member) {
-    return !members.is_witness(member) && !round.answers.contains(member) &&
+    return is_missing(member) &&
            (member == state_.options().self.id || state_.is_connected(member));
   };
   // The others may read their states for as long as a repair's transfer takes.
@@ -119,10 +122,15 @@ void Comparisons::judge_if_complete(Round& round) {
     if (given.version != 0 && given.version == round.version)
       digests.emplace(member, GivenDigest{given.digest, given.origin});
   }
-  propose({.kind = DigestNote::Kind::verdict,
-           .round = round.number,
-           .verdict = judge_digests(digests, members, round.index),
-           .is_of_results = round.is_of_results});
+  DigestNote note{.kind = DigestNote::Kind::verdict,
+                  .round = round.number,
+                  .verdict = judge_digests(digests, members, round.index),
+                  .is_of_results = round.is_of_results};
+  // The member whose report has started the comparison may have been too late for it.
+  const bool is_settled =
+      !note.verdict.differing.empty() || std::ranges::none_of(members.all(), is_missing);
+  if (round.is_of_results && is_settled) note.since = round.index;
+  propose(note);
 }
 
 void Comparisons::finish(std::uint64_t round, error_code code, const DigestComparison& result) {

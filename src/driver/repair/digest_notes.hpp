@@ -26,7 +26,9 @@ struct DigestNote {
   DigestComparison verdict = {};
   /// The round compares the results of commands, and not the states. 0.8.0 ignores its notes.
   bool is_of_results = false;
-  Index since = {};  ///< in a question about results: as in ResultReport
+  /// In a question or a verdict about results: as in ResultReport. A verdict has 0 if the results
+  /// must be compared again.
+  Index since = {};
 
   [[nodiscard]] Proposal to_proposal() const;
   /// Returns nothing if `entry` is no note that this release knows.

@@ -188,7 +188,7 @@ void Repairs::on_verdict(const DigestNote& note, Index index) {
   parts_.ports.own().status_changed();
   const std::string where =
       (note.is_of_results ? "in the results up to index " : "at index ") + to_string(verdict.index);
-  note.is_of_results ? parts_.results.on_judged(verdict.index) : report_missing_digests(verdict);
+  note.is_of_results ? parts_.results.on_judged(note.since) : report_missing_digests(verdict);
   if (verdict.is_disputed()) report({HealthReport::Kind::disputed, where});
   if (is_damaged()) review_repair(verdict, index);
   if (!is_sound()) return;
@@ -256,7 +256,7 @@ void Repairs::report_missing_digests(const DigestComparison& verdict) {
 void Repairs::repair(std::optional<NodeId> source) {
   if (!state_.takes_requests()) return;
   if (lacks_entries()) return report({HealthReport::Kind::refused, "the log is repaired first"});
-  if (state_.is_witness() || (is_sound() && !parts_.comparisons.is_disputed()))
+  if (state_.is_witness() || (is_sound() && !parts_.comparisons.is_disputed() && !source))
     return report({HealthReport::Kind::refused, "the replica is sound"});
   if (source && !std::ranges::contains(other_copies(), *source))
     return report({HealthReport::Kind::refused, to_string(*source) + " is no other data member"});
@@ -267,7 +267,7 @@ void Repairs::repair(std::optional<NodeId> source) {
     return report({HealthReport::Kind::refused,
                    "the source may need this replica's state to catch up; repeat the "
                    "request when the group has a leader and the source is up to date"});
-  if (is_sound()) stop_serving({Errc::damaged, "its digest is disputed"});
+  if (is_sound()) stop_serving({Errc::damaged, "its state is disputed"});
   if (repair_->stage > Stage::asking) return;
   repair_->is_automatic = false;
   repair_->only_source = source;

@@ -79,6 +79,31 @@ TEST_CASE("One result that differs suspends its replica, although the group fall
   CHECK(odd.ask({}) == "4");
 }
 
+TEST_CASE("A replica that is too late for a comparison is compared again") {
+  Releases cluster(3);
+  VirtualHost& odd = cluster[1];
+  cluster.upgrade(odd);
+  cluster[0].take_leadership({});
+  odd.troubles.command_time = seconds(1);
+
+  cluster[0].ask({}, "reworded");
+  cluster.pass(milliseconds(300));
+  for (int each = 0; each < 15; ++each)
+    cluster[0].ask({});
+  cluster.pass(seconds(30));
+
+  CHECK(cluster.suspended() == std::vector{odd.id()});
+}
+
+TEST_CASE("A replica that no comparison disputes is repaired from a source that is named") {
+  Releases cluster(3);
+
+  cluster.repair(1, 0);
+
+  CHECK(cluster[1].log->has("repaired"));
+  CHECK(cluster.suspended().empty());
+}
+
 TEST_CASE("An upgrade that rewords a result leaves a quorum serving, and ends with repairs") {
   Releases cluster(GENERATE(2U, 3U, 5U));
   for (std::size_t each = 0; each < cluster.size; ++each) {
