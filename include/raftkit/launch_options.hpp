@@ -176,6 +176,10 @@ struct HostLaunchOptions {
   std::optional<PlacementOptions> placement = {};
   /// Restricts raftkit-ctl, or turns it off.
   ControlOptions control = {};
+  /// Makes the data from which a new placed cluster starts, for each group in the range of
+  /// `placement`. Every host in --initial-cluster needs the same data for all groups, until they
+  /// are founded. It runs on the threads that call `state_machine`, and again after an error.
+  std::function<Result<Seed>(GroupId)> seed = {};
 };
 
 /// The exit status of a member that was removed from the cluster. Restarting such a member is

@@ -36,6 +36,10 @@ Result<void> refuse_options_of_one_group(const HostLaunchOptions& options) {
     return refused("--initial-backup " + member.initial_backup,
                    "remove it, start the host, and restore each group with `raftkit-ctl restore`");
   }
+  if (options.seed && options.placement.value_or(PlacementOptions()).groups == 0) {
+    return refused("HostLaunchOptions::seed without PlacementOptions::groups",
+                   "set those, or pass ReplicaOptions::seed to start_replica()");
+  }
   if (!member.backup_file.empty()) {
     return refused("--backup-file " + member.backup_file,
                    "remove it, and take backups with `raftkit-ctl backup`");
@@ -273,6 +277,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     assembly::add_held_level(disk_, options_.member, setup_);
     assembly::add_accepted_range(disk_, options_.member, setup_);
     if (given.machine.empty()) setup_.kernel = assembly::boot_id();
+    assembly::add_seeds(disk_, options_, setup_);
     if (auto added = assembly::add_cluster_backup(disk_, options_.member, setup_); !added)
       return added;
     if (setup_.balances_leaders) host_options_.balance_leaders = false;

@@ -78,6 +78,10 @@ std::string manifest_copy_in(const config::MemberOptions& member) {
   return member.data_dir + "/member/restored";
 }
 
+std::string seeded_mark_in(const config::MemberOptions& member) {
+  return member.data_dir + "/member/seeded";
+}
+
 std::string clone_mark_in(const config::MemberOptions& member) {
   return member.data_dir + "/member/clone";
 }
@@ -207,6 +211,12 @@ placement::MeasureDisk measuring(storage::Disk& disk, const config::MemberOption
 Result<void> take_cluster_backup(storage::Disk& disk, HostLaunchOptions& options, StartPort& port) {
   config::MemberOptions& member = options.member;
   const std::string copy = manifest_copy_in(member);
+  const std::string mark = seeded_mark_in(member);
+  if (options.seed && member.initial_backup.empty() && !is_joining(member)) {
+    if (auto marked = storage::write_file_atomically(disk, mark, {}); !marked) return marked;
+  } else if (disk.exists(mark)) {
+    if (auto cleared = disk.remove_file(mark); !cleared) return cleared;
+  }
   if (member.initial_backup.empty() || is_joining(member)) {
     if (auto cleared = write_heritage(disk, member.data_dir, {}); !cleared) return cleared;
     return disk.exists(copy) ? disk.remove_file(copy) : Result<void>();
@@ -345,10 +355,25 @@ placement::ServiceMark proven_part(placement::ServiceMark mark,
 }
 
 std::string token_suffix(storage::Disk& disk, const config::MemberOptions& member) {
+  // A founder without the seed could otherwise found empty groups.
+  if (disk.exists(seeded_mark_in(member))) return " seeded";
   const auto manifest = placement::Manifest::read(disk, manifest_copy_in(member));
   if (!manifest) return {};
   const std::string text = manifest->text();
   return text.substr(text.rfind(' '));
+}
+
+void add_seeds(storage::Disk& disk, const HostLaunchOptions& options, placement::Setup& setup) {
+  if (!disk.exists(seeded_mark_in(options.member))) return;
+  const auto make = std::make_shared<const decltype(options.seed)>(options.seed);
+  for (std::uint64_t each = 0; each < setup.options.groups; ++each) {
+    const GroupId group{setup.options.first_group.value + each};
+    setup.backup[group] = [make, group]() -> Result<Seed> {
+      if (*make) return (*make)(group);
+      return Error(Errc::invalid_option,
+                   "the founding is not finished: start with HostLaunchOptions::seed again");
+    };
+  }
 }
 
 Result<void> add_cluster_backup(storage::Disk& disk,

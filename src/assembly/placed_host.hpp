@@ -10,7 +10,7 @@
 namespace raftkit::assembly {
 
 /// At a host's first start, verifies --initial-backup, keeps a copy of its manifest, and records
-/// what review_restore() returns.
+/// what review_restore() returns. Without a backup, it records whether the host founds with seeds.
 [[nodiscard]] Result<void> take_cluster_backup(storage::Disk& disk,
                                                HostLaunchOptions& options,
                                                StartPort& port);
@@ -23,6 +23,9 @@ namespace raftkit::assembly {
 /// Returns what that backup adds to the cluster's token, so that founding hosts with other data
 /// refuse each other.
 [[nodiscard]] std::string token_suffix(storage::Disk& disk, const config::MemberOptions& member);
+
+/// Adds the seeds with which the host has founded its cluster, if there were any.
+void add_seeds(storage::Disk& disk, const HostLaunchOptions& options, placement::Setup& setup);
 
 /// Adds the groups of the backup from which the cluster has started, if there was one.
 [[nodiscard]] Result<void> add_cluster_backup(storage::Disk& disk,

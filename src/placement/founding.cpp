@@ -86,7 +86,7 @@ void Founding::wait_for(const std::string& urls) {
                        "host again, so that it joins that cluster"});
   obstacle_ = "this founder waits until the founders at " + urls +
               " have said that they are empty; start them, with the same --initial-cluster, "
-              "--initial-cluster-token and --initial-backup";
+              "--initial-cluster-token, and --initial-backup or seed";
   if (site_.now() >= 3 * site_.timeout_ticks() && std::exchange(logged_, obstacle_) != obstacle_)
     site_.log().log(LogLevel::warn, "founders_missing", obstacle_);
 }

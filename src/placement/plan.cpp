@@ -337,7 +337,9 @@ void Planner::track(GroupId id, const Survey::Group& seen, const Hosts& voters) 
 
 /// A founder that is down may be chosen, provided that the others are a quorum without it.
 void Planner::choose_founders(GroupId id, ListedGroup group) {
-  wait(id, "the founding needs enough hosts that report, and that have the backup if there is one");
+  wait(id,
+       "the founding needs enough hosts that report, and that have the backup or the seed if there "
+       "is one");
   if (!are_hosts_known_) return;
   Hosts ready = targets_;
   std::erase_if(ready, [&](NodeId host) {

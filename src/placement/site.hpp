@@ -35,7 +35,7 @@ struct Setup {
   PlacementOptions options;
   std::vector<Member> founding_hosts;
   std::vector<PeerAddress> contacts = {};      ///< the hosts through which this one joins
-  std::map<GroupId, SeedFactory> backup = {};  ///< that the cluster starts from
+  std::map<GroupId, SeedFactory> backup = {};  ///< or the seeds that the cluster starts from
   bool balances_leaders = true;
   SetAside set_aside = {};
   std::set<GroupId> removed = {};  ///< before the backup was taken

@@ -297,6 +297,42 @@ TEST_CASE("A cluster of another size starts from a backup, but not while a file 
   count_to(cluster.add(3), 5);
 }
 
+TEST_CASE("A cluster starts from seeds, and only if all its founders have them", "[founding]") {
+  std::atomic<bool> is_readable = false;
+  Cluster cluster(3);
+  cluster.machine = [](const auto&) { return std::make_unique<Queried>(); };
+  const auto start_seeded = [&](std::size_t number) {
+    HostLaunchOptions options = cluster.placed(number);
+    options.seed = [&is_readable](GroupId group) -> Result<Seed> {
+      if (!is_readable) return Error(Errc::io_error, "no old data");
+      const Bytes count = Bytes::copy_of(std::to_string(100 + group.value));
+      return seed_from_source([count] { return make_snapshot_source({}, count); })();
+    };
+    cluster.start(number, options);
+  };
+  cluster.add(0);
+  start_seeded(1);
+  start_seeded(2);
+  await_reason(cluster[0], "seed");
+  cluster.stop(0);
+  start_seeded(0);
+  wait_until([&] {
+    return std::ranges::any_of(must(cluster[0].host_status()).failed, [](const auto& each) {
+      return each.error.message().contains("no old data");
+    });
+  });
+
+  is_readable = true;
+
+  for (GroupId group; group.value < kGroups; ++group.value)
+    CHECK(ask(cluster[0].replica(group), "a") == std::to_string(101 + group.value));
+  cluster.await_replicas(1, kGroups);
+  cluster.stop(1);
+  CHECK(ask(cluster.add(1), "a") == "102");
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster.stop(each);
+}
+
 TEST_CASE("An empty founder joins its running cluster as a new host, unless its options differ",
           "[founding]") {
   const std::size_t founders = GENERATE(1U, 3U);
