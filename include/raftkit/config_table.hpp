@@ -68,6 +68,8 @@ struct Program {
   /// Whether add_member_options() adds --initial-backup and --backup-file. Set it to false if the
   /// program has a backup format of its own, or does not call run_until_signal().
   bool has_backup_options = true;
+  /// The names of options that --help leaves out, because the program's start refuses them.
+  std::vector<std::string> hidden_options = {};
 };
 
 struct Run;

@@ -176,9 +176,12 @@ std::optional<int> start_plain_program(
   const std::string path = argc > 0 ? *argv : "raftkit";
   const std::string version =
       format_text("{}.{}.{}", RAFTKIT_VERSION_MAJOR, RAFTKIT_VERSION_MINOR, RAFTKIT_VERSION_PATCH);
-  config::OptionTable table({.name = path.substr(path.rfind('/') + 1),
-                             .version_text = "raftkit " + version + "\n",
-                             .has_backup_options = std::is_same_v<Options, LaunchOptions>});
+  config::Program program{path.substr(path.rfind('/') + 1), "raftkit " + version + "\n"};
+  if constexpr (std::is_same_v<Options, HostLaunchOptions>) {
+    program.has_backup_options = false;
+    program.hidden_options = {"force-new-cluster", "log-storage"};
+  }
+  config::OptionTable table(std::move(program));
   add_raftkits_options(table, options);
   if (add_flags) add_flags(table);
   const ProgramStart start = start_program(table, options.member, argc, argv);

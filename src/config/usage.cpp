@@ -134,7 +134,8 @@ std::string help_text(const OptionTable& table) {
   for (const std::string& group : groups_of(table)) {
     std::string entries;
     for (const OptionRow& row : table.rows())
-      if (row.option.group == group && row.option.scope != OptionScope::never)
+      if (row.option.group == group && row.option.scope != OptionScope::never &&
+          !std::ranges::contains(table.program().hidden_options, row.option.name))
         entries += help_entry(row);
     if (!entries.empty()) text += "\n" + group + ":\n" + entries;
   }

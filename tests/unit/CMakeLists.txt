@@ -73,6 +73,7 @@ target_link_options(guest_orders PRIVATE LINKER:--exclude-libs,libraftkit_base.a
 set_target_properties(guest_orders PROPERTIES CXX_VISIBILITY_PRESET hidden)
 unit_program(service FOLDERS guest placed_service service EXCEPT ~[founding]
   LIBRARIES raftkit::raftkit raftkit_testing_disk guest_orders)
+target_compile_definitions(unit_service PRIVATE SOURCE_DIRECTORY="${PROJECT_SOURCE_DIR}")
 raftkit_test(unit/placed_founding COMMAND $<TARGET_FILE:unit_service> [founding])
 if(TARGET raftkit_rocksdb)
   unit_program(rocksdb FOLDERS rocksdb LIBRARIES raftkit::raftkit raftkit::rocksdb raftkit_testing_disk)

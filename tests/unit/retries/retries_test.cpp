@@ -2,12 +2,10 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
-#include <fstream>
 #include <functional>
 #include <future>
 #include <map>
 #include <memory>
-#include <regex>
 #include <set>
 #include <stop_token>
 #include <string>
@@ -16,6 +14,7 @@
 
 #include "raftkit/retry.hpp"
 
+#include "support/source_rows.hpp"
 #include "unit/runtime/cluster.hpp"
 
 namespace raftkit::test {
@@ -23,19 +22,6 @@ namespace raftkit::test {
 namespace {
 
 using std::chrono::milliseconds;
-using Row = std::vector<std::string>;
-
-/// Returns the groups of each line that matches.
-std::vector<Row> find_rows(const std::string& path, const std::string& pattern) {
-  const std::regex wanted(pattern);
-  std::ifstream file(SOURCE_DIRECTORY "/" + path);
-  std::vector<Row> rows;
-  for (std::string line; std::getline(file, line);) {
-    if (std::smatch found; std::regex_search(line, found, wanted))
-      rows.emplace_back(found.begin() + 1, found.end());
-  }
-  return rows;
-}
 
 std::map<error_code, std::string> error_names() {
   std::map<error_code, std::string> names;
