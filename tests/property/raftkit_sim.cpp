@@ -135,7 +135,7 @@ everything. A run follows from its seed.
   --groups         simulates 3 to 5 hosts with 1 to 8 groups, instead of single nodes
   --owned          as --groups, but the hosts own their replicas, and the operator moves them
   --placed         as --owned, but the cluster places the replicas itself, and clients call any host;
-                   not with --restore, --unequal, --damage or --witness
+                   not with --witness
   --unequal        gives the machines different options and distances; at the end, disks return to
                    older images, are wiped or are cloned
   --damage         damages the states and snapshots of replicas, and requires their repair
@@ -231,18 +231,11 @@ void refuse_what_would_be_ignored(const std::vector<std::string>& given) {
       {"--groups", {"--plan", "--check"}},
       {"--owned", {"--plan", "--check"}},
       {"--unequal", {"--plan", "--check"}},
-      {"--placed", {"--plan", "--check", "--witness", "--damage", "--unequal", "--restore"}},
+      {"--placed", {"--plan", "--check", "--witness"}},
       {"--witness", {"--plan", "--check"}},
       {"--damage", {"--plan", "--check", "--restore"}},
       {"--vary",
-       {"--seed",
-        "--plan",
-        "--check",
-        "--placed",
-        "--witness",
-        "--damage",
-        "--unequal",
-        "--restore"}},
+       {"--seed", "--plan", "--check", "--witness", "--damage", "--unequal", "--restore"}},
       {"--first", {"--fresh"}}};
   const auto has = [&](std::string_view option) {
     return std::find(given.begin(), given.end(), option) != given.end();
@@ -312,7 +305,7 @@ Arguments varied(Arguments arguments, std::uint64_t seed) {
   testing::SimulationOptions& layout = arguments.layout;
   const bool fits_witness =
       arguments.nodes == 0 || (arguments.nodes >= 3 && arguments.nodes % 2 == 1);
-  layout.witness = random.below(100) < 35 && fits_witness;
+  layout.witness = random.below(100) < 35 && fits_witness && !layout.placed;
   layout.damage = random.below(100) < 30;
   layout.unequal = random.below(100) < 35;
   layout.back_up_and_restore = random.below(100) < 10 && !layout.damage;

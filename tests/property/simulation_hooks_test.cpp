@@ -266,6 +266,45 @@ TEST_CASE("A correct state machine passes every check under random faults") {
   CHECK_THAT(first_failure(real), Catch::Equals(""));
 }
 
+TEST_CASE("A placed cluster passes a correct state machine, and finds each bug") {
+  const auto placed = [](SimulationOptions options) {
+    options.groups = 2;
+    options.owned = options.placed = true;
+    return options;
+  };
+  for (const SimulationOptions& each : {in_memory(Bug::none), in_sessions(), on_disk(Bug::none)})
+    CHECK_THAT(first_failure(placed(with_every_check(each)), 4), Catch::Equals(""));
+  for (const Bug bug :
+       {Bug::apply_depends_on_member, Bug::snapshot_omits_sum, Bug::reads_from_old_cache}) {
+    CHECK_THAT(first_failure(placed(with_every_check(in_memory(bug)))),
+               StartsWith("states:") || StartsWith("restore:") || StartsWith("reads:"));
+  }
+}
+
+TEST_CASE("A generator of commands knows the group, and its client's previous answer") {
+  SimulationOptions options = GENERATE(in_memory(Bug::none), in_sessions());
+  options.groups = 2;
+  options.owned = options.placed = GENERATE(false, true);
+  std::map<std::uint64_t, GroupId> groups;
+  std::map<std::pair<GroupId, std::size_t>, std::uint64_t> answered;
+  options.command = nullptr;
+  options.client_command = [&](const SimCall& call) {
+    groups[call.number] = call.group;
+    if (call.client)
+      CHECK((call.previous ? call.previous->number : 0) == answered[{call.group, *call.client}]);
+    return Bytes::copy_of("1");
+  };
+  options.check_answer = [&](const SimAnswer& answer) {
+    answered[{answer.group, answer.client}] = answer.number;
+    const auto found = groups.find(answer.number);
+    const bool is_right = found == groups.end() || found->second == answer.group;
+    return is_right ? SimComplaint() : "the command was made for another group";
+  };
+
+  CHECK_THAT(first_failure(options, 1), Catch::Equals(""));
+  CHECK(answered.size() == 2 * options.clients);
+}
+
 TEST_CASE("Comparing the final states finds a non-deterministic apply that no result shows") {
   SimulationOptions options = in_memory(Bug::apply_depends_on_member);
   REQUIRE(first_failure(options, 1).empty());

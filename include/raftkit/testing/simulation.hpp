@@ -207,6 +207,17 @@ struct SimAnswer {
   std::chrono::nanoseconds ended{0};  ///< See `began`.
 };
 
+/// A command that a simulated client is about to begin.
+struct SimCall {
+  std::uint64_t number = 0;  ///< as for SimulationOptions::command
+  /// The group that gets the command.
+  GroupId group = {};
+  /// The number of the client within its group. It is empty for the simulator's own commands.
+  std::optional<std::size_t> client = {};
+  /// What the client has learned about its previous command, if it had one.
+  std::optional<SimAnswer> previous = {};
+};
+
 /// A linearizable read that a simulated client has completed.
 struct SimRead {
   /// The number of the client within its group.
@@ -335,8 +346,7 @@ struct SimulationOptions {
   /// histories.
   bool unequal = false;
   /// The hosts have PlacementOptions, so they found and move the groups by themselves, and clients
-  /// call any host. Needs `owned`. Only for the built-in state machine, and without `witness`,
-  /// `damage`, `unequal` or a restore.
+  /// call any host. Needs `owned`, and excludes `witness`.
   bool placed = false;
 
   /// Each group has a further client for each of these questions, which watches the result of
@@ -345,6 +355,9 @@ struct SimulationOptions {
   /// Called with each result of a watch. SimRead::number is the question's position in `watches`,
   /// and SimRead::index is 0.
   std::function<SimComplaint(const SimRead&)> check_watch = {};
+
+  /// An alternative to `command` that knows the group and the client's previous answer.
+  std::function<Bytes(const SimCall&)> client_command = {};
 };
 
 /// Returns a random plan of the faults that fit the options' groups and witness. The seed decides

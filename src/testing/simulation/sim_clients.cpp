@@ -21,7 +21,7 @@ SimClients::SimClients(SimWorld& world, SimGroup& group)
     session_clients_ = options_.sessions ? options_.clients : (options_.clients + 1) / 2;
 
   const SimBackup* const origin = world.origin;
-  if (origin == nullptr) return;
+  if (origin == nullptr || group.id == kHostListGroup) return;
   last_position_ = origin->meta.last.index;
   for (std::size_t key = 0; key < history_.size(); ++key) {
     ListOperation& restore = history_[key].emplace_back();
@@ -60,7 +60,9 @@ SimTime SimClients::pause(std::size_t client) {
 
 void SimClients::begin(std::size_t client) {
   if (is_stopped_) return resting_.push_back(client);
-  if (options_.placed) return begin_routed(client);
+  // As on a real host, a read with a function needs a replica.
+  const bool reads_replica = options_.placed && options_.read && chance(world_.random, 40);
+  if (options_.placed && !reads_replica) return begin_routed(client);
   const auto nodes = group_.serving();
   if (nodes.empty()) return plan_next(client);
   // Whoever leads in an old term, cut off, believes it too.
@@ -69,7 +71,7 @@ void SimClients::begin(std::size_t client) {
   const bool asks_leader =
       !leaders.empty() && chance(world_.random, world_.settings.leader_percent);
   SimReplica& node = *any_of(world_.random, asks_leader ? leaders : nodes);
-  const std::uint64_t id = add_pending(client, node.host().id());
+  const std::uint64_t id = add_pending(client, node.host().id(), reads_replica || draws_read());
   Pending& pending = pending_.at(id);
   pending.term = node.driver().term();
   pending.asks_leader = node.leads();
@@ -83,9 +85,22 @@ void SimClients::begin(std::size_t client) {
   }
 }
 
-std::uint64_t SimClients::add_pending(std::size_t client, NodeId node) {
+bool SimClients::draws_read() {
+  return (!options_.command || options_.read) && chance(world_.random, 40);
+}
+
+Bytes SimClients::make_command(std::uint64_t id) const {
+  const std::size_t client = pending_.at(id).client;
+  const auto found = last_answers_.find(client);
+  return world_.make_command(
+      {id,
+       group_.id,
+       client,
+       found == last_answers_.end() ? std::nullopt : std::optional(found->second)});
+}
+
+std::uint64_t SimClients::add_pending(std::size_t client, NodeId node, bool reads) {
   const std::uint64_t id = world_.next_operation++;
-  const bool reads = (!options_.command || options_.read) && chance(world_.random, 40);
   Pending& pending = pending_[id];
   pending.client = client;
   pending.node = node;
@@ -125,13 +140,14 @@ void SimClients::check_backup(placement::Placement& layer) {
 void SimClients::begin_routed(std::size_t client) {
   const SimHost* host = world_.placement->any_host();
   if (host == nullptr) return plan_next(client);
-  if (chance(world_.random, 2)) check_backup(host->placement());
-  const std::uint64_t id = add_pending(client, host->id());
+  if (!options_.command && chance(world_.random, 2)) check_backup(host->placement());
+  const std::uint64_t id = add_pending(client, host->id(), !options_.command && draws_read());
   give_up_later(id);
   const auto input = pending_.at(id).operation.input;
   const auto finish = [this, id, input](error_code code, Index index, const Bytes& result) {
     if (!pending_.contains(id)) return;
     if (code) return failed(id, code);
+    if (options_.command) return succeeded(id, index, {}, result);
     const auto value = decode_list_value(result);
     require(value.has_value(), "results: a call is answered without its result");
     succeeded(id, index, *value);
@@ -143,7 +159,8 @@ void SimClients::begin_routed(std::size_t client) {
     const auto done = [finish](error_code code, const ProposeResult& proposed) {
       finish(code, proposed.index, proposed.result);
     };
-    const Bytes command = ListCommand{input.key, id}.encode(draw_padding());
+    const Bytes command =
+        options_.command ? make_command(id) : ListCommand{input.key, id}.encode(draw_padding());
     return layer.calls().propose(group_.id, command, options, {done, layer.executor()});
   }
   const auto done = [finish](const Result<Bytes>& encoded) {
@@ -159,7 +176,7 @@ void SimClients::propose(std::uint64_t id, SimReplica& node, std::uint64_t numbe
   const ListCommand command{pending_.at(id).operation.input.key, number};
   const std::size_t padding = draw_padding();
   Bytes payload =
-      options_.command ? options_.command(number) : node.as_proposed(command.encode(padding));
+      options_.command ? make_command(number) : node.as_proposed(command.encode(padding));
   // As a session does, which would otherwise repeat the command.
   const milliseconds patience(options_.unequal && id % 2 == 0 ? 12'000 : 0);
   const auto done =
@@ -267,17 +284,19 @@ void SimClients::succeeded(std::uint64_t id, Index position, const ListValue& va
 void SimClients::tell(const Pending& pending,
                       SimAnswer::Outcome outcome,
                       Index index,
-                      Bytes result) const {
+                      Bytes result) {
   const std::optional<std::uint64_t>& number = pending.operation.input.number;
-  if (!options_.check_answer || !number) return;
-  if (const SimComplaint complaint = options_.check_answer({pending.client,
-                                                            *number,
-                                                            outcome,
-                                                            index,
-                                                            std::move(result),
-                                                            group_.id,
-                                                            SimTime(pending.operation.call),
-                                                            world_.now()}))
+  if (!options_.command || !number) return;
+  const SimAnswer& answer = last_answers_[pending.client] = {pending.client,
+                                                             *number,
+                                                             outcome,
+                                                             index,
+                                                             std::move(result),
+                                                             group_.id,
+                                                             SimTime(pending.operation.call),
+                                                             world_.now()};
+  if (const SimComplaint complaint =
+          options_.check_answer ? options_.check_answer(answer) : std::nullopt)
     fail("answers: command " + std::to_string(*number) + ": " + *complaint);
 }
 

@@ -86,8 +86,10 @@ class SimClients {
   void plan_next(std::size_t client);
   [[nodiscard]] SimTime pause(std::size_t client);
   void begin(std::size_t client);
+  [[nodiscard]] bool draws_read();
   /// Draws the client's next operation, and returns its number.
-  std::uint64_t add_pending(std::size_t client, NodeId node);
+  std::uint64_t add_pending(std::size_t client, NodeId node, bool reads);
+  [[nodiscard]] Bytes make_command(std::uint64_t id) const;
   void give_up_later(std::uint64_t id);
   void begin_routed(std::size_t client);
   /// Fetches the group's state as a backup does, which must have all that clients were told of.
@@ -99,7 +101,7 @@ class SimClients {
   void tell(const Pending& pending,
             SimAnswer::Outcome outcome,
             Index index = {},
-            Bytes result = {}) const;
+            Bytes result = {});
   void failed(std::uint64_t id, error_code code);
   void became_unknown(std::uint64_t id);
   Pending take(std::uint64_t id);
@@ -135,6 +137,7 @@ class SimClients {
   std::map<std::size_t, SimTime> due_;              // its next operation, by client
   std::map<std::size_t, Session> sessions_;         // by client
   std::map<std::uint64_t, SessionAnswer> answers_;  // of operations in sessions
+  std::map<std::size_t, SimAnswer> last_answers_;   // by client
   std::array<std::vector<ListOperation>, kLists> history_;
   Index last_position_;  // in the log, of what anybody was told of
   Counts counts_;

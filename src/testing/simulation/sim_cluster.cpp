@@ -20,8 +20,9 @@ bool cuts_paths(const SimFaultStep& step) {
          step.fault == SimFault::bridge;
 }
 
-bool ends_with_returns(const SimulationOptions& options) {
-  return options.placed && !options.command && options.seed % 4 != 0;
+/// The endings of a placed cluster replace the checks that damage and a restore need.
+bool has_placed_ending(const SimulationOptions& options) {
+  return options.placed && !options.command && !options.damage && !options.back_up_and_restore;
 }
 
 }  // namespace
@@ -80,6 +81,11 @@ void SimCluster::join_after_restore(std::uint32_t count) {
   constexpr std::uint32_t promoted = 70;
   constexpr std::uint32_t not_promoted = 326;
   if (count == 0 || world_.is_healed) return;
+  if (placement_) {
+    while (count-- > 0)
+      placement_->add_host({});
+    return;
+  }
   const SimGroup& group = world_.group({});
   SimReplica* const by = group.leader();
   const bool is_ready = by != nullptr && !group.checks.has_pending_change() &&
@@ -196,8 +202,8 @@ void SimCluster::finish() {
     check_replay(group);
   }
   if (world_.has_lost_last_copy || (options_.damage && faults_.has_left_model())) return;
-  if (ends_with_returns(options_)) return returns_.run();
-  if (options_.placed && !options_.command && goes_on()) lasting_.run();
+  if (has_placed_ending(options_) && options_.seed % 4 != 0) return returns_.run();
+  if (has_placed_ending(options_) && goes_on()) lasting_.run();
   if (options_.seed % 4 == 0 && !options_.placed) recovery.force_new_group();
   const std::uint64_t damage = options_.damage ? options_.seed % 4 : 0;
   if (damage == 2) damage_all_copies(world_, world_.group({}));
@@ -205,8 +211,8 @@ void SimCluster::finish() {
   if (options_.seed % 4 == (options_.placed ? 0 : 1) && !options_.command && !options_.damage &&
       !options_.unequal && goes_on())
     reword_one_result(world_, world_.group({}));
-  const bool makes_mistakes =
-      options_.unequal && !options_.command && !options_.damage && options_.seed % 4 != 0;
+  const bool makes_mistakes = options_.unequal && !options_.placed && !options_.command &&
+                              !options_.damage && options_.seed % 4 != 0;
   if (!makes_mistakes || !goes_on()) return;
   faults_.heal();
   world_.run_for(seconds(10));

@@ -70,7 +70,7 @@ void SimClients::propose_in_session(std::uint64_t id, SimReplica& node) {
   const std::uint64_t behind = session.acknowledges_all ? 0 : world_.random.below(4);
   const ListCommand command{pending.operation.input.key, id};
   const std::size_t padding = draw_padding();
-  if (options_.command && pending.command.empty()) pending.command = options_.command(id);
+  if (options_.command && pending.command.empty()) pending.command = make_command(id);
   const SessionCommand request{*session.id,
                                sequence,
                                sequence - std::min(behind, sequence - 1),

@@ -167,6 +167,7 @@ SimSettings choose_settings(const SimulationOptions& options) {
     settings.span = milliseconds(75) - settings.distance;
   settings.node.lease_reads = settings.node.check_quorum && chance(random, 60);
   if (chance(random, 25)) settings.node.request_timeout = seconds(2);
+  if (options.placed) return settings;  // A Service takes messages of at least 64 MiB.
   settings.has_unequal_limits = settings.max_padding_bytes > kUsualPadding;
   if (options.groups > 0 && !options.command && !options.back_up_and_restore)
     settings.founding_level = random.below(2);
@@ -189,7 +190,7 @@ MachineOptions choose_machine_options(const SimSettings& settings, base::Random&
   node.pre_vote = node.pre_vote || chance(random, 50);
   node.check_quorum = node.check_quorum || chance(random, 50);
   node.lease_reads = node.lease_reads && chance(random, 85);
-  if (chance(random, 20)) node.promote_learners = !node.promote_learners;
+  if (chance(random, 20) && settings.founders == 0) node.promote_learners = !node.promote_learners;
   if (settings.has_unequal_limits && chance(random, 25))
     own.max_message_bytes = 6'000 * (1 + std::size_t{random.below(2)});
   return own;

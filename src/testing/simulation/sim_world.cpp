@@ -150,21 +150,20 @@ void SimWorld::add_group(GroupId id) {
     group.is_on_disk = settings.is_on_disk == (id.value % 3 != 1);
     group.has_sessions = options.sessions || (settings.has_sessions && !group.is_on_disk);
   }
-  if (!options.placed) found(group, choose_founders(id));
+  if (!options.placed) found(group, choose_founders(id), settings.founding_level);
 }
 
-void SimWorld::found(SimGroup& group, const MembershipPtr& bootstrap) {
+void SimWorld::found(SimGroup& group, const MembershipPtr& bootstrap, std::uint32_t level) {
   if (!group.bootstrap->members.empty())
     return require(*group.bootstrap == *bootstrap, "founding: a group gets other founders");
   const bool is_list = group.id == kHostListGroup;
-  const EntryId last = origin != nullptr ? origin->meta.last : driver::kBootstrap;
-  const std::string digest = origin != nullptr && has_hosts() ? to_string(last) + "/" : "";
+  const bool is_restored = origin != nullptr && !is_list;
+  const EntryId last = is_restored ? origin->meta.last : driver::kBootstrap;
+  const std::string digest = is_restored && has_hosts() ? to_string(last) + "/" : "";
   const MembershipPtr founders = base::with_founders(*hub::derive_founders(bootstrap, 0, digest));
   const MembershipPtr first =
-      origin != nullptr
-          ? base::at_level(*founders, origin->meta.membership->level)
-          : base::founded_at_level(*founders,
-                                   is_list ? placement::kHostListLevel : settings.founding_level);
+      is_restored ? base::at_level(*founders, origin->meta.membership->level)
+                  : base::founded_at_level(*founders, is_list ? placement::kHostListLevel : level);
   group.bootstrap = bootstrap;
   group.first = {last, first};
   group.checks = SimChecks(group.first);
@@ -173,10 +172,11 @@ void SimWorld::found(SimGroup& group, const MembershipPtr& bootstrap) {
   using Workload = SimChecks::Workload;
   if (group.has_sessions) group.checks.expect(Workload::lists_in_sessions);
   if (options.command || is_list)
-    group.checks.expect(options.sessions ? Workload::embedders_in_sessions : Workload::embedders);
-  if (options.command && (options.read || compares_states(options))) group.checks.keep_commands();
+    group.checks.expect(group.has_sessions ? Workload::embedders_in_sessions : Workload::embedders);
+  if (options.command && !is_list && (options.read || compares_states(options)))
+    group.checks.keep_commands();
   if (options.witness) group.checks.expect_witnesses();
-  if (origin != nullptr) group.checks.start_from_backup(origin->lists);
+  if (is_restored) group.checks.start_from_backup(origin->lists);
   for (const Member& member : first->members)
     hosts.at(member.host_id())->add_replica(group, member.id);
   for (const auto& [each, host] : hosts) {
@@ -226,16 +226,20 @@ void SimWorld::guarded(const std::function<void()>& check) {
 // --- queries
 
 Bytes SimWorld::spare_command(const SimReplica& through, std::size_t padding) {
-  if (through.group().id == kHostListGroup)
+  return through.as_proposed(bare_spare_command(through, padding));
+}
+
+Bytes SimWorld::bare_spare_command(const SimReplica& through, std::size_t padding) {
+  const GroupId group = through.group().id;
+  if (group == kHostListGroup)
     return base::encode_record(placement::ListChange{.forgotten = {NodeId{next_spare_++}}});
-  if (!options.command)
-    return through.as_proposed(ListCommand{kSpareList, next_spare_++}.encode(padding));
+  if (!options.command) return ListCommand{kSpareList, next_spare_++}.encode(padding);
   // The checks of progress need a command that the group's level allows.
   const CommandVersions versions = through.state_machine().command_versions();
   for (int attempts = 100;; --attempts) {
-    Bytes command = through.as_proposed(options.command(next_spare_++));
+    Bytes command = make_command({next_spare_++, group});
     if (!versions.of || attempts == 0 ||
-        versions.of(command) <= through.driver().membership()->level)
+        versions.of(through.as_proposed(command)) <= through.driver().membership()->level)
       return command;
   }
 }

@@ -124,7 +124,7 @@ class SimWorld {
   SimHost& add_host(Site site);
   /// Gives the group its first members. In a placed cluster it has none until a host founds it, and
   /// each of its founders must name the same ones.
-  void found(SimGroup& group, const MembershipPtr& bootstrap);
+  void found(SimGroup& group, const MembershipPtr& bootstrap, std::uint32_t level);
 
   /// Lets time pass, unless SimulationOptions::until_event comes first.
   void run_until(SimTime end);
@@ -146,6 +146,16 @@ class SimWorld {
   /// Returns a command of no client, so that what becomes of it does not matter. For the built-in
   /// workload, `padding` adds that many bytes.
   [[nodiscard]] Bytes spare_command(const SimReplica& through, std::size_t padding = 0);
+  /// The same without the envelope of the sessions, which a placed host adds itself.
+  [[nodiscard]] Bytes bare_spare_command(const SimReplica& through, std::size_t padding = 0);
+  /// Asks the embedder's generator.
+  [[nodiscard]] Bytes make_command(const SimCall& call) const {
+    return options.client_command ? options.client_command(call) : options.command(call.number);
+  }
+  /// Returns the place of a host in the order of their creation, from 1 on.
+  [[nodiscard]] std::size_t ordinal_of(NodeId host) const {
+    return host.value - hosts.begin()->first.value + 1;
+  }
 
   [[nodiscard]] SimTime now() const { return clock.now(); }
   [[nodiscard]] bool is_cut_short() const {

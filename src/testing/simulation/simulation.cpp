@@ -30,10 +30,7 @@ std::optional<std::string> find_missing_option(const SimulationOptions& options)
     return "damage cannot be combined with command or back_up_and_restore";
   if (options.owned && options.groups == 0) return "owned needs groups";
   if (options.placed && !options.owned) return "placed needs owned";
-  if (options.placed && (options.command || options.witness || options.damage || options.unequal ||
-                         options.back_up_and_restore))
-    return "placed cannot be combined with command, witness, damage, unequal or "
-           "back_up_and_restore";
+  if (options.placed && options.witness) return "placed cannot be combined with witness";
   if (options.check_read && !options.read) return "check_read needs read";
   if (!options.watches.empty() && !options.command)
     return "watches need a state machine and command";
@@ -65,9 +62,7 @@ std::optional<std::string> find_mistake(const SimulationOptions& options) {
   return find_missing_option(options);
 }
 
-}  // namespace
-
-SimulationReport simulate(const SimulationOptions& options) {
+SimulationReport run(const SimulationOptions& options) {
   SimulationReport report;
   if (const auto mistake = find_mistake(options)) {
     report.failure = "options: " + *mistake;
@@ -89,6 +84,18 @@ SimulationReport simulate(const SimulationOptions& options) {
   }
   write_down(options, cluster);
   return report;
+}
+
+}  // namespace
+
+SimulationReport simulate(const SimulationOptions& options) {
+  if (!options.client_command) return run(options);
+  if (options.command) return {"options: set only one of command and client_command"};
+  // The rest of the simulator knows an embedder's workload by `command`.
+  SimulationOptions both = options;
+  both.command = [&options](std::uint64_t number) { return options.client_command({number}); };
+  both.client_command = std::cref(options.client_command);
+  return run(both);
 }
 
 }  // namespace raftkit::testing

@@ -21,13 +21,14 @@ using std::chrono::milliseconds;
 using testing::SimAnswer;
 using testing::SimComplaint;
 
-/// Sixteen seeds in a row cover single nodes, hosts, moves and witnesses.
+/// Twenty seeds in a row cover single nodes, hosts, moves, witnesses and placement.
 template <class Machine>
 testing::SimulationOptions leases(std::uint64_t seed) {
   testing::SimulationOptions options{.seed = seed, .duration = std::chrono::seconds(20)};
-  options.groups = seed / 4 % 4 == 0 ? 0 : 2;
-  options.owned = seed / 4 % 4 == 2;
-  options.witness = seed / 4 % 4 == 3;
+  options.groups = seed / 4 % 5 == 0 ? 0 : 2;
+  options.placed = seed / 4 % 5 == 4;
+  options.owned = seed / 4 % 5 == 2 || options.placed;
+  options.witness = seed / 4 % 5 == 3;
   options.sessions = options.compare_states = true;
   options.operations_per_second = 10;
   options.command = [](std::uint64_t) { return Bytes::copy_of("take 2000"); };
@@ -57,7 +58,7 @@ class Periodic final : public Leases {
 
 TEST_CASE("A lease lasts for its true time, and one timed command ends it",
           "[simulation][T1][T4]") {
-  auto options = leases<Leases>(GENERATE(range(0U, 32U)));
+  auto options = leases<Leases>(GENERATE(range(0U, 40U)));
   std::map<GroupId, std::map<Index, SimAnswer>> grants;
   options.check_answer = [&](const SimAnswer& answer) {
     if (answer.result.view() == "granted") grants[answer.group].emplace(answer.index, answer);

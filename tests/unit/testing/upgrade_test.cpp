@@ -26,13 +26,18 @@ auto factory(std::uint32_t release, Mistake mistake, bool has_sessions) {
   };
 }
 
-/// Sixteen seeds in a row cover all combinations of the layouts.
+/// The first sixteen seeds cover all combinations of the layouts, and the later ones are placed.
 testing::SimulationOptions upgrade_with(Mistake mistake, std::uint64_t seed) {
   testing::SimulationOptions options{.seed = seed, .duration = std::chrono::seconds(20)};
   options.sessions = seed % 2 == 1;
   options.groups = seed / 2 % 2 * 2;
   options.witness = seed / 4 % 2 == 1;
   options.back_up_and_restore = seed / 8 % 2 == 1;
+  if (seed >= 16) {
+    options.groups = 2;
+    options.witness = false;
+    options.owned = options.placed = true;
+  }
   options.compare_states = true;
   options.command = [](std::uint64_t number) {
     return Bytes::copy_of(number % 3 == 0 ? "fee" : "deposit");
@@ -53,7 +58,7 @@ std::string first_failure(Mistake mistake) {
 
 TEST_CASE("A program that declares its versions is upgraded and rolled back under faults",
           "[simulation]") {
-  auto options = upgrade_with(Mistake::none, GENERATE(range(0U, 16U)));
+  auto options = upgrade_with(Mistake::none, GENERATE(range(0U, 26U)));
   bool has_fee = false;
   options.check_answer = [&](const testing::SimAnswer& answer) {
     has_fee = has_fee || (answer.number % 3 == 0 && answer.result.view().ends_with("at level 2"));

@@ -194,8 +194,11 @@ void SimReplica::on_replayed(const driver::ApplyBatch& batch) {
 
 void SimReplica::on_rebuilt(Index last) {
   has_skipped_ = false;
-  require(
-      lists_->state().applied == last, "damage: the repaired state of ", id_, " is not at ", last);
+  require(lists_ == nullptr || lists_->state().applied == last,
+          "damage: the repaired state of ",
+          id_,
+          " is not at ",
+          last);
   check_state(last);
   note("repaired", last.value);
 }

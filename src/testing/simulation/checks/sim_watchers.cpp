@@ -9,9 +9,10 @@
 namespace raftkit::testing {
 
 SimWatchers::SimWatchers(SimWorld& world, SimGroup& group) : world_(world), group_(group) {
+  if (group.id == kHostListGroup) return;
   for (const Bytes& question : world.options.watches)
     watchers_.push_back({watchers_.size(), question});
-  if (!world.options.command && group.id != kHostListGroup && world.options.seed % 3 == 0) {
+  if (!world.options.command && world.options.seed % 3 == 0) {
     for (const std::uint8_t key : {std::uint8_t{0}, kSpareList})
       watchers_.push_back({key, Bytes::copy_of(std::string{static_cast<char>(key), '?'})});
   }

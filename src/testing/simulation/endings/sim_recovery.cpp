@@ -52,6 +52,8 @@ void SimRecovery::serve_again() {
   SimGroup& first = world_.group({});
   if (!is_plain()) stop_clients();
   faults_.heal();
+  // A placed cluster cannot settle while a group has no copy left.
+  if (world_.placement != nullptr && !await_repairs()) return faults_.leave_model();
   if (world_.placement != nullptr) world_.placement->settle();
   world_.await(20 * kLongestElection,
                "a member whose disk is lost or damaged is not replaced",
@@ -314,7 +316,7 @@ void SimRecovery::compare_states(SimGroup& group) {
   const std::vector<SimReplica*> nodes = group.serving();
   for (const SimReplica* each : nodes)
     each->check_state(each->applied());
-  if (!compares_states(options_)) return;
+  if (!compares_states(options_) || group.id == kHostListGroup) return;
 
   SimReplica& first = *nodes.front();
   const SnapshotMeta meta = group.checks.oracle().meta_at(first.driver().applied_index());

@@ -57,7 +57,8 @@ struct FaultKind {
     if (part == Part::cluster) return options.placed;
     if (part == Part::release) return static_cast<bool>(options.previous_release);
     if (part == Part::state) return options.damage;
-    if (part == Part::machine) return options.placed || (options.unequal && !options.command);
+    if (part == Part::machine)
+      return options.placed || (options.unequal && !options.command && !options.client_command);
     if (part == Part::placement) return options.owned;
     if (part == Part::identity && options.damage) return false;
     if (part == Part::replica) return options.groups > 0;

@@ -21,10 +21,19 @@ std::optional<std::string> needed_snapshot(const SimReplica& replica) {
   return SimFiles::snapshot_directory(replica.group().id) + "/" + storage::snapshot_file_name(last);
 }
 
+/// The list of hosts has no state that could be spoiled, and never deviates.
+bool is_spoiled(const SimReplica* replica) {
+  return replica->lists() != nullptr && replica->lists()->state().is_spoiled;
+}
+
+std::uint64_t deviation_of(const SimReplica* replica) {
+  return replica->lists() == nullptr ? 0 : replica->lists()->state().deviation;
+}
+
 bool is_whole(const SimReplica* replica) {
   if (replica->is_witness()) return replica->is_up() && replica->driver().is_sound();
   if (!replica->is_up() || !replica->driver().is_published() ||
-      replica->driver().repairs().is_damaged() || replica->lists()->state().is_spoiled)
+      replica->driver().repairs().is_damaged() || is_spoiled(replica))
     return false;
   const auto file = needed_snapshot(*replica);
   return !file || replica->host().log().files().disk().exists(*file);
@@ -35,7 +44,7 @@ const std::vector<Entry>& log_of(const SimReplica* replica) {
 }
 
 bool has_sound_state(const SimReplica* replica) {
-  return !replica->driver().repairs().is_damaged() && !replica->lists()->state().is_spoiled;
+  return !replica->driver().repairs().is_damaged() && !is_spoiled(replica);
 }
 
 bool can_get_entries(const SimReplica* replica, const std::vector<SimReplica*>& sources) {
@@ -137,6 +146,7 @@ void require_refusals(SimWorld& world, SimGroup& group) {
 bool damage_replica(SimReplica& replica, SimFault how) {
   SimGroup& group = replica.group();
   if (replica.is_witness() || !is_whole(&replica)) return false;
+  if (replica.lists() == nullptr && how != SimFault::lose_state) return false;
   if (how == SimFault::spoil_state) {
     replica.lists()->spoil();
     if (replica.driver().now() % 2 == 0) replica.report_damage_and_serve();
@@ -156,7 +166,7 @@ void tend_damage(SimGroup& group) {
   const std::vector<SimReplica*> serving = group.serving();
   for (SimReplica* each : serving) {
     // The periodic checks do not read the memory of an idle group.
-    if (!group.is_on_disk && each->lists()->state().is_spoiled) each->compare();
+    if (!group.is_on_disk && is_spoiled(each)) each->compare();
     const auto sound = std::ranges::find_if(serving, can_be_source);
     if (!each->driver().repairs().is_damaged() || sound == serving.end()) continue;
     if (each->driver().comparisons().is_disputed()) {
@@ -169,9 +179,8 @@ void tend_damage(SimGroup& group) {
     return;
 
   SimReplica& first = *serving.front();
-  const auto other = std::ranges::find_if(serving, [&](const SimReplica* each) {
-    return each->lists()->state().deviation != first.lists()->state().deviation;
-  });
+  const auto other = std::ranges::find_if(
+      serving, [&](const SimReplica* each) { return deviation_of(each) != deviation_of(&first); });
   const auto is_disputed = [](const SimReplica* each) {
     return each->driver().comparisons().is_disputed();
   };

@@ -161,8 +161,9 @@ bool SimFaults::strike_state(const Target& target) {
     if (host.log().files().kind() == SimLogKind::leveldb) return false;
     go_down(host, Farewell::close, target.lasts);
     host.log().lose_entries(world_.random.next());
-    for (auto& [id, group] : world_.groups)
-      note_damage(group);
+    for (auto& [id, group] : world_.groups) {
+      if (!group.replicas.empty()) note_damage(group);  // A placed group may not be founded yet.
+    }
   } else if (!damage_replica(*replica, target.fault)) {
     return false;
   }

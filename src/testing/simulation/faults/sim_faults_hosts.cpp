@@ -88,13 +88,15 @@ bool SimFaults::change_release(const Target& target) {
     world_.is_level_held = false;
     for (auto& [id, group] : world_.groups) {
       for (const auto& [member, replica] : group.replicas) {
-        if (replica->is_up()) replica->end_hold();
+        if (replica->is_up() && !world_.options.placed) replica->end_hold();
       }
     }
     return true;
   }
   SimHost& host = target.host;
   if (host.is_upgraded && !world_.is_level_held) return false;
+  if (world_.is_level_held && world_.placement != nullptr && !world_.placement->has_held_level())
+    return false;
   go_down(host, Farewell::close, target.lasts);
   host.is_upgraded = !host.is_upgraded;
   return true;

@@ -98,8 +98,12 @@ SimReplica& SimOwner::replica_for(GroupId id, const NodeOptions& options) const 
 
 /// The options stay as the host has chosen them where they concern the member's identity.
 void SimOwner::tune(GroupId group, NodeOptions& options) {
-  if (world_.options.placed && world_.returns == nullptr && options.bootstrap != nullptr)
-    world_.guarded([&] { world_.found(world_.group(group), options.bootstrap); });
+  if (world_.options.placed && world_.returns == nullptr && options.bootstrap != nullptr) {
+    const auto list = host_.placement().list();
+    const auto listed = list->groups.find(group);
+    const std::uint32_t level = listed == list->groups.end() ? 0 : listed->second.level;
+    world_.guarded([&] { world_.found(world_.group(group), options.bootstrap, level); });
+  }
   SimReplica& replica = replica_for(group, options);
   if (host_.is_impostor() && &replica.host() != &host_)
     throw std::runtime_error("this clone does not simulate that group");

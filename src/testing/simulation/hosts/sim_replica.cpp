@@ -23,14 +23,14 @@ SimReplica::SimReplica(SimWorld& world, SimHost& host, SimGroup& group, NodeId m
   group.checks.added(member, beginning);
   if (told_founders() != group.bootstrap) group.checks.has_other_founders(member, told_founders());
   if (is_witness()) group.checks.runs_as_witness(member);
-  if (world.options.command && !is_witness() && !host.is_impostor())
+  if (world.options.command && !is_witness() && !host.is_impostor() && group.id != kHostListGroup)
     files_.emplace(
         world.options, ReplicaId{group.id, member}, [&host] { return host.own_milliseconds(); });
 }
 
 MembershipPtr SimReplica::told_founders() const {
-  if (!world_.options.unequal || is_founder() || !knows_founders() || id_.value % 4 != 0 ||
-      group_->bootstrap == nullptr)
+  if (!world_.options.unequal || world_.options.placed || is_founder() || !knows_founders() ||
+      id_.value % 4 != 0 || group_->bootstrap == nullptr)
     return group_->bootstrap;
   return founding_membership(
       {*std::ranges::find(group_->bootstrap->members, false, &Member::is_witness)});
@@ -53,7 +53,8 @@ GroupOptions SimReplica::prepare() {
   options.node.withdraw_verdict = host_.faults.withdraws_verdicts;
   options.node.wait_with_verdict =
       world_.images != nullptr && (world_.options.placed || world_.options.seed / 8 % 2 == 0);
-  if (world_.is_level_held) options.node.held_level = world_.previous_version;
+  if (world_.is_level_held && !world_.options.placed)
+    options.node.held_level = world_.previous_version;
   if (knows_founders())
     options.node.bootstrap =
         base::at_level(*told_founders(), options.level > 0 ? 0 : group_->first.membership->level);

@@ -83,6 +83,8 @@ class SimReplica final : public runtime::GroupTracer {
   void repair(std::optional<NodeId> source) {
     runtime_->ask([source](driver::Driver& own) { own.repairs().repair(source); });
   }
+  /// Returns the seed with the backup that the cluster starts from.
+  [[nodiscard]] Seed make_seed();
   void end_hold() {
     runtime_->ask([](driver::Driver& own) { own.hold_level({}); });
   }
@@ -184,7 +186,6 @@ class SimReplica final : public runtime::GroupTracer {
     return group_->clients != nullptr && !world_.options.placed;
   }
   void make_state_machine();
-  [[nodiscard]] Seed make_seed();
   [[nodiscard]] bool is_founder() const { return group_->first.membership->contains(id_); }
   /// Every second Node that joins is given the founders. The others begin with an empty log.
   [[nodiscard]] bool knows_founders() const {

@@ -26,9 +26,15 @@ void SimOperator::start() {
   for (const auto& [id, host] : world_.hosts)
     look_after(*host);
   if (world_.returns != nullptr) return;
-  if (world_.placement != nullptr) return world_.placement->look_after();
-  for (auto& [id, group] : world_.groups)
-    look_after(group);
+  if (world_.placement != nullptr) world_.placement->look_after();
+  for (auto& [id, group] : world_.groups) {
+    if (world_.placement == nullptr) {
+      look_after(group);
+    } else if (world_.options.damage && world_.now() >= next_order_[id]) {
+      next_order_[id] = world_.now() + milliseconds(500);
+      tend_damage(group);
+    }
+  }
 }
 
 // --- processes and replicas

@@ -8,7 +8,9 @@
 namespace raftkit::testing {
 
 SimPlacement::SimPlacement(SimWorld& world)
-    : world_(world), groups_(world.settings.placement.groups) {
+    : world_(world),
+      groups_(std::min(world.settings.placement.groups, world.client_groups())),
+      first_groups_(groups_) {
   for (const auto& [id, host] : world.hosts)
     host->zone = static_cast<std::uint32_t>(id.value % world.settings.zones);
 }
@@ -16,11 +18,14 @@ SimPlacement::SimPlacement(SimWorld& world)
 placement::Setup SimPlacement::setup_of(SimHost& host) const {
   const SimSettings& settings = world_.settings;
   placement::Setup setup{settings.placement, {}};
+  setup.options.groups = first_groups_;
+  if (world_.origin != nullptr && world_.ordinal_of(host.id()) <= settings.founders)
+    setup.backup[{}] = [&host] { return host.current({})->make_seed(); };
   (settings.are_zones_machines ? setup.options.machine : setup.options.zone) =
       "zone " + std::to_string(host.zone);
   setup.service = setup.proven = {.program = host.program};
   // A lone founder's options name no other host, and no host calls it once it is retired.
-  if (settings.founders == 1 && host.id() == NodeId{1} && host.last_list != nullptr)
+  if (settings.founders == 1 && world_.ordinal_of(host.id()) == 1 && host.last_list != nullptr)
     setup.addresses = *host.last_list;
   setup.set_aside = [&world = world_, &host](runtime::Group& group, auto done) {
     require(world.returns != nullptr, "placement: a replica is set aside without a recovery");
@@ -31,9 +36,9 @@ placement::Setup SimPlacement::setup_of(SimHost& host) const {
     return disks_.measure(host, groups);
   };
   for (const auto& [id, other] : world_.hosts) {
-    if (host.id().value > settings.founders) {
+    if (world_.ordinal_of(host.id()) > settings.founders) {
       setup.contacts.push_back({id, {world_.network.url_of(id)}});
-    } else if (id.value <= settings.founders) {
+    } else if (world_.ordinal_of(id) <= settings.founders) {
       setup.founding_hosts.push_back(other->describe(id));
     }
   }
@@ -65,7 +70,7 @@ bool SimPlacement::retire(const SimHost& host) {
 }
 
 bool SimPlacement::add_group() {
-  if (groups_ == world_.options.groups) return false;
+  if (groups_ == world_.client_groups()) return false;
   judge_.note_cause();
   ++groups_;
   return true;
@@ -82,7 +87,7 @@ placement::ListChange SimPlacement::missing_in(const ClusterStatus& status) cons
     if (orders_.retired.contains(host.member.id) && !host.is_retired)
       change.retired[host.member.id] = true;
   }
-  for (GroupId id{world_.settings.placement.groups}; id.value < groups_; ++id.value) {
+  for (GroupId id{first_groups_}; id.value < groups_; ++id.value) {
     if (!std::ranges::contains(status.groups, id)) change.added.try_emplace(id);
   }
   if (status.is_paused != orders_.is_paused) change.paused = orders_.is_paused;
@@ -111,6 +116,16 @@ void SimPlacement::enlarge_disks() {
   }
 }
 
+/// The version of the previous release is known when a group has started.
+void SimPlacement::tend_hold(placement::Placement& layer) {
+  const bool is_held = layer.list()->held_level().has_value();
+  is_level_held_ = is_level_held_ || is_held;
+  if (is_held == world_.is_level_held || world_.group({}).serving().empty()) return;
+  layer.change(placement::ListChange::holding(is_held ? std::nullopt
+                                                      : std::optional(world_.previous_version)),
+               {[](const Result<void>&) {}, layer.executor()});
+}
+
 void SimPlacement::look_after() {
   disks_.update();
   judge_.watch();
@@ -124,6 +139,7 @@ void SimPlacement::look_after() {
   if (status.is_paused && !orders_.paused_at) orders_.paused_at = world_.now();
   for (const std::string& reason : status.waiting)
     follow_advice(reason);
+  if (world_.options.previous_release) tend_hold(layer);
   const placement::ListChange change = missing_in(status);
   if (change.retired.empty() && change.added.empty() && !change.paused) return;
   judge_.note_order();

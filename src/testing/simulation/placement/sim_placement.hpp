@@ -30,6 +30,8 @@ class SimPlacement {
   bool retire(const SimHost& host);
   bool add_group();
   [[nodiscard]] bool is_retired(NodeId host) const { return orders_.retired.contains(host); }
+  /// Returns whether the cluster has stored the hold that must precede an upgrade.
+  [[nodiscard]] bool has_held_level() const { return is_level_held_; }
   bool pause();
   void resume() { orders_.is_paused = false; }
 
@@ -42,12 +44,15 @@ class SimPlacement {
   [[nodiscard]] placement::ListChange missing_in(const ClusterStatus& status) const;
   void follow_advice(const std::string& reason);
   void enlarge_disks();
+  void tend_hold(placement::Placement& layer);
 
   SimWorld& world_;
   SimOrders orders_;
   SimDisks disks_{world_};
   SimPlacementJudge judge_{world_, orders_, disks_};
   std::uint64_t groups_;
+  std::uint64_t first_groups_;  // A restored cluster has only one.
+  bool is_level_held_ = false;  // as a host has shown
   SimTime next_order_{0};
   SimTime next_purchase_{0};
 };

@@ -240,7 +240,7 @@ void SimPlacementJudge::require_service() {
     const auto done = [calls, key](error_code failed, const ProposeResult&) {
       calls->at(key) = failed ? Call::due : Call::answered;
     };
-    const Bytes command = ListCommand{kSpareList, world_.next_operation++}.encode(0);
+    const Bytes command = world_.bare_spare_command(*group.leader());
     host.placement().calls().propose(
         group.id, command, {world_.settings.session}, {done, host.placement().executor()});
     return false;
