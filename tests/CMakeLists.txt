@@ -73,7 +73,7 @@ endfunction()
 
 if(RAFTKIT_BUILD_EXAMPLES)
   # These are read and tested, never deployed.
-  set(small_examples raw_node simulated counter lease jobs jobs_simulated shards)
+  set(small_examples raw_node simulated counter lease jobs jobs_simulated)
   if(TARGET replicated_sql)
     list(APPEND small_examples replicated_sql replicated_sql_simulated replicated_sql_state)
   endif()

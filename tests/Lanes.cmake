@@ -16,14 +16,14 @@ set(RAFTKIT_PART_upgrade "cluster/(mixed_versions|quota_upgrade)" "cluster/(rele
 set(RAFTKIT_PART_packages "package/(containers|debian|on_bare_debian|released_examples|outside_(queue|sqlite|metastore|respkv|workq|seats|catalog))")
 set(RAFTKIT_PART_seeds "property/(.*_model_large|.*_many.*)")
 set(RAFTKIT_PART_clusters
-  "cluster/(site_loss_[35]|witness_under_faults_5|shards_faults_1000|auth_guards_stalls|.*_long)"
+  "cluster/(site_loss_[35]|witness_under_faults_5|auth_guards_stalls|.*_long)"
   "cluster/(states|kubernetes_.*|rights_under_faults|witness_bytes|npm_clients)" "unit/million_leases")
 set(RAFTKIT_PART_older "cluster/((older_data|released_data|placed_upgrade)_.*|verdicts_after_upgrade|upgrade_release_to_hosts)")
 set(RAFTKIT_PART_ways "package/way_.*")
 
 # What .ci/release runs once more under each sanitizer. sharded_word_count is a placed cluster of Services on RocksDB.
 set(sanitized "sanitizer/.*" "unit/(service|placed_service|placed_founding|control)"
-              "cluster/(linearizable_brief|rights|site_loss|round_trips|jobs_backup|shards_faults|encryption|sharded_word_count)")
+              "cluster/(linearizable_brief|rights|site_loss|round_trips|jobs_backup|host_repairs|encryption|sharded_word_count)")
 set(RAFTKIT_LANE_tsan ${sanitized} "unit/(host|transport)")
 set(RAFTKIT_LANE_asan ${sanitized} "unit/(core|driver|storage)"
                       "fuzz/(messages|requests|snapshot_stream|wal_records|history_block|jwt|simple_token)")

@@ -16,16 +16,13 @@ export CXXFLAGS="${CXXFLAGS:-} -Og" LDFLAGS="${LDFLAGS:-} -Wl,--strip-debug"
 build() { cmake -S "$1" -B build && cmake --build build --parallel 1 "${@:2}"; }
 scenario() { python3 "$root/tests/scenario/$1.py" --program "$2" --directory "$PWD/data" --port "$port" "${@:3}"; }
 
-# Today's fault scenarios. Two of them look for their program beside the path of --kvstore.
+# Today's fault scenarios. One of them looks for its program beside the path of --kvstore.
 run_faults() {
   local scripts=$root/tests/scenario place=(--directory "$PWD/data" --port "$port")
   scenario jobs_backup build/jobs/jobs --inspect installed/bin/raftkit-inspect
   scenario sqlite_service build/sqlite/replicated_sql --repairs
   python3 "$scripts/grpc_members.py" --kvstore build/grpc/kvstore "${place[@]}"
   python3 "$scripts/word_count.py" build/rocksdb/word-count "$port"
-  python3 "$scripts/host_repairs.py" --kvstore build/shards/kvstore --jobs 3 --trials 4 "${place[@]}"
-  python3 "$scripts/shards_faults.py" --program "$PWD/build/shards/shards" --directory "$PWD/data" --groups 48 --rounds 1 --pause 0.5 \
-    --election-timeout=300
 }
 
 case $4 in

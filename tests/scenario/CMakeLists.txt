@@ -22,7 +22,6 @@ scenario(full_disks 900 --jobs 3)
 scenario(honest_clients 300 --jobs 3)
 scenario(recoveries 300 --jobs 3)
 scenario(log_repairs 300 --jobs 3)
-scenario(host_repairs 300 --jobs 3 --trials 4 NEEDS shards)
 scenario(repair_clients_long 900 SCRIPT repair_clients NEEDS go-programs)
 scenario(ways_out 300 --jobs 3)
 scenario(limits 300 --jobs 2)
@@ -69,7 +68,6 @@ else()
   scenario(repairs 300 --jobs 3 --library $<TARGET_FILE:failing_reads>)
   scenario(repairs_quarter 1200 --jobs 3 --trials 30 --library $<TARGET_FILE:failing_reads> SCRIPT repairs)
   scenario(repairs_long 3600 --jobs 3 --trials 1000 --library $<TARGET_FILE:failing_reads> SCRIPT repairs)
-  scenario(host_repairs_long 1800 --jobs 3 --trials 1000 --library $<TARGET_FILE:failing_reads> SCRIPT host_repairs NEEDS shards)
   scenario(hardship 300 --seconds 30 --library $<TARGET_FILE:failing_reads>)
   scenario(hardship_long 1200 --library $<TARGET_FILE:failing_reads> SCRIPT hardship)
   raftkit_test(cluster/hosts TIMEOUT 300  # of which it needs twenty
@@ -104,6 +102,11 @@ if(TARGET word-count)
   raftkit_test(cluster/sharded_word_count TIMEOUT 300
     COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/examples/rocksdb/demo.py $<TARGET_FILE:sharded-word-count> --port ${port}
             --heartbeat-interval=50 --election-timeout=500)
+  scenario(host_repairs 300 --jobs 3 --trials 6 NEEDS sharded-word-count raftkit-ctl)
+  if(TARGET failing_reads)
+    scenario(host_repairs_long 1800 --jobs 3 --trials 1000 --library $<TARGET_FILE:failing_reads> SCRIPT host_repairs
+             NEEDS sharded-word-count raftkit-ctl)
+  endif()
   raftkit_test(cluster/placed_faults TIMEOUT 900
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/placed_faults.py --program $<TARGET_FILE:sharded-word-count>
             --directory ${CMAKE_CURRENT_BINARY_DIR}/placed_faults.data)
@@ -128,21 +131,14 @@ if(TARGET grpc_member)
   set_tests_properties(cluster/grpc_members cluster/grpc_conformance PROPERTIES ENVIRONMENT TSAN_OPTIONS=ignore_interceptors_accesses=1)
 endif()
 
-# Hosts with many groups. The tests under faults need root, and have a network of their own.
+# Hosts with many groups.
 add_executable(counter_host counter_host.cpp)
-target_link_libraries(counter_host PRIVATE raftkit::raftkit raftkit_warnings)
-raftkit_uses_asio(counter_host)
-raftkit_test_code(counter_host)
-raftkit_test_ports(port)
-raftkit_test(cluster/shards_demo TIMEOUT 300
-  COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/examples/shards/demo.py --program $<TARGET_FILE:shards> --port ${port}
-          --groups 32 --heartbeat-interval=20 --election-timeout=200)
-set(shards_faults ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/shards_faults.py --program $<TARGET_FILE:shards>)
-raftkit_test(cluster/shards_faults TIMEOUT 300
-  COMMAND ${shards_faults} --directory ${CMAKE_CURRENT_BINARY_DIR}/shards_faults.data --groups 48 --rounds 1 --pause 0.5
-          --election-timeout=300)
-raftkit_test(cluster/shards_faults_1000 TIMEOUT 900
-  COMMAND ${shards_faults} --directory ${CMAKE_CURRENT_BINARY_DIR}/shards_faults_1000.data)
+add_executable(shards shards/main.cpp)
+foreach(program IN ITEMS counter_host shards)
+  target_link_libraries(${program} PRIVATE raftkit::raftkit raftkit_warnings)
+  raftkit_uses_asio(${program})
+  raftkit_test_code(${program})
+endforeach()
 set(upgrade ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_to_hosts.py --host $<TARGET_FILE:counter_host>)
 raftkit_test_ports(port)
 raftkit_test(cluster/upgrade_to_hosts TIMEOUT 200

@@ -1,25 +1,27 @@
 #!/usr/bin/env python3
-"""Damages a file of one host of examples/shards, which must heal or name the way out, and never give a wrong answer.
+"""Damages a file of one host of the sharded word count, which must heal or name the way out, and never give a wrong answer.
 
-Each trial is one cell of the table in docs/reference/damage.md. The program is the one beside --kvstore.
+Each trial is one cell of the table in docs/reference/damage.md. The programs are those beside --kvstore.
 """
 import pathlib
 import random
+import shutil
+import subprocess
 import sys
 
 from harness.api_client import expect_equal
 from harness.bad_days import exit_status, members_of
 from harness.cases import expect
 from harness.damage import FAST_ELECTIONS, Cell, damage, put_back, run_table, shuffled_cells, used_part
-from harness.members import Cluster, wait_until
+from harness.members import SLOWDOWN, Cluster, wait_until
 
-# A segment has 128 KiB, and each round of writes fills an eighth of it. The first replica begins segment 2.
-FLAGS = ["--groups=4", "--max-log-mib=1", "--snapshot-count=30", "--check-interval=200ms", *FAST_ELECTIONS]
-KEYS = 20
-FILES = {"full segment": "wal/*02.wal", "current segment": "wal/*03.wal", "next segment": "wal/*04.wal", "snapshot": "groups/*/snapshots/*.snap",
-         "identity": "identity", "advertised": "advertised"}
-DIRECTORIES = {"log directory": "wal", "groups directory": "groups", "group's directory": "groups/*"}
-MAY_BE_REFUSED = ["current segment", "identity", "log directory"]
+FLAGS = ["--snapshot-count=8", "--check-interval=500ms", "--replace-after=8s", *FAST_ELECTIONS]
+WORDS = [f"word{number}" for number in range(48)]
+LIST_OF_HOSTS = f"groups/{2 ** 64 - 1}"
+FILES = {"log": "wal/*.wal", "table": "groups/*/state/**/*.sst", "manifest": "groups/*/state/**/MANIFEST-*", "list of hosts": f"{LIST_OF_HOSTS}/snapshots/*.snap",
+         "identity": "identity", "advertised": "advertised", "addresses": "addresses", "range": "group-range", "program": "program"}
+DIRECTORIES = {"log directory": "wal", "groups directory": "groups", "group's directory": "groups/?", "list's directory": LIST_OF_HOSTS}
+MAY_BE_REFUSED = ["log", "identity", "log directory"]
 
 
 class Hosts:
@@ -28,82 +30,75 @@ class Hosts:
     def __init__(self, cluster: Cluster) -> None:
         self.cluster, self.round = cluster, 0
         usual = cluster.options
-        cluster.options = lambda number: {name: value for name, value in usual(number).items() if name != "advertise-client-urls"}
-        cluster.program = str(pathlib.Path(cluster.program).with_name("shards"))
+        cluster.options = lambda number: {name: value for name, value in usual(number).items() if "client" not in name}
+        cluster.streams = lambda _log: {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "bufsize": 0}
+        cluster.program = str(pathlib.Path(cluster.program).with_name("sharded-word-count"))
         cluster.flags += FLAGS
         for number in members_of(cluster):
             cluster.start_member(number)
 
-    def value(self, key: int) -> str:
-        return f"{key}/{self.round}/".ljust(700, "v")
+    def ask(self, host: int, line: str) -> str:
+        """Returns an empty answer if the host has ended."""
+        process = self.cluster.processes[host]
+        try:
+            process.stdin.write(f"{line}\n".encode())
+        except BrokenPipeError:
+            return ""
+        return process.stdout.readline().decode().strip()
 
-    def write(self, host: int = 0) -> None:
+    def write(self, host: int = 1) -> None:
         self.round += 1
-        for key in range(KEYS):
-            self.cluster.ask_line(host, f"put key{key} {self.value(key)}", ("ok",))
+        for word in WORDS:
+            expect_equal(f"the new count of {word}", self.ask(host, word), str(self.round))
 
-    def serves(self, host: int) -> bool:
-        answers = [self.cluster.ask_line(host, f"get key{key}", ("",), seconds=2) for key in range(KEYS)]
-        for key, answer in enumerate(answers):
-            if answer.startswith("ok"):
-                expect_equal(f"key{key} at host {host}", answer, f"ok {self.value(key)}")
-        return all(answer.startswith("ok") for answer in answers)
+    def is_well(self) -> bool:
+        tool = pathlib.Path(self.cluster.program).with_name("raftkit-ctl")
+        status = subprocess.run([tool, "status", f"--data-dir={self.cluster.data(1)}"], capture_output=True, text=True, check=False)
+        return status.stdout.startswith("All is well with 3 hosts")
 
     def heals(self) -> bool:
-        def has_failed() -> bool:
-            return self.cluster.processes[0].poll() is not None or "node_failed" in self.cluster.log(0)
-        self.write(1)
-        wait_until("the host heals or fails", lambda: has_failed() or self.serves(0))
-        return not has_failed()
+        """Host 0 must give no wrong answer meanwhile."""
+        def is_decided() -> bool:
+            answers = [self.ask(0, f"?{word}") for word in WORDS]
+            expect_equal("the wrong counts", {each for each in answers if each.isdigit()} - {str(self.round)}, set())
+            return self.cluster.processes[0].poll() is not None or (all(map(str.isdigit, answers)) and self.is_well())
+
+        self.write()
+        wait_until("the host heals or exits", is_decided, 90 * SLOWDOWN)
+        return self.cluster.processes[0].poll() is None
 
     def find(self, place: str) -> list[pathlib.Path]:
-        return sorted(pathlib.Path(self.cluster.data(0), "member").glob((FILES | DIRECTORIES)[place]))
-
-    def write_until(self, place: str) -> None:
-        wait_until(f"the host has a {place}", lambda: self.write() or self.find(place))
+        found = sorted(pathlib.Path(self.cluster.data(0), "member").glob((FILES | DIRECTORIES)[place]))
+        return found[:1] if place == "log" else found  # The second segment is only preallocated.
 
 
 def trial(cluster: Cluster, cell: Cell, seed: int) -> str:
     place, kind, state = cell
     draw, hosts = random.Random(seed), Hosts(cluster)
-    hosts.write_until("next segment" if place == "current segment" else place)
-    path = draw.choice(hosts.find(place))
-    older = (used_part(path), path.stat().st_size) if kind == "older" else None
-    hosts.write_until("next segment")
-    if older and place == "snapshot":
-        wait_until("the snapshot is replaced", lambda: hosts.write() or not path.exists())
-    wait_until("all groups sleep", lambda: " awake=0 " in cluster.ask_line(0, "status", ("ok",)))
+    wait_until(f"the host has a {place}", lambda: hosts.write() or (hosts.round > 3 and hosts.find(place) and hosts.is_well()), 60 * SLOWDOWN)
+    older = {path: (used_part(path), path.stat().st_size) for path in hosts.find(place)} if kind == "older" and place != "table" else {}
+    hosts.write()
     if state == "stopped":
         cluster.terminate(0)
-    path = path if path.exists() else max(path.parent.glob("*.snap"))
-    is_salvageable = put_back(path, *older) if older else damage(cluster, 0, path, kind, draw)
+    path = draw.choice(hosts.find(place))
+    put_back(path, *older[path]) if path in older else damage(cluster, 0, path, "flipped" if kind == "older" else kind, draw)
 
     if state == "running":
-        is_in_unused_header = kind == "flipped" and any(used_part(path)[48:512])
-        if place in ("full segment", "current segment") and not is_in_unused_header:
-            wait_until("the log is repaired", lambda: "log_repaired:" in cluster.log(0))
-        elif place in ("snapshot", "groups directory", "group's directory"):
-            wait_until("a new snapshot is saved", lambda: "snapshot_damaged" in cluster.log(0) and (place == "snapshot" or path.exists()))
         if not hosts.heals():
-            # A check that misses the current segment needs a new one at once.
             expect_equal("the damage that has stopped the running host", place, "log directory")
-            expect(cluster.log(0), "host_failed", "member/wal")
         cluster.kill(0)
-    process = cluster.start_member(0)
-    wait_until("the host starts or exits", lambda: process.poll() is not None or cluster.log(0).count("listening_for_peers") == 2)
-
-    if hosts.heals():
-        cluster.terminate(2)  # Each group now needs host 0.
-        hosts.write()
-        return "repaired" if any(event in cluster.log(0) for event in ("repair_started", "log_repaired", "log_salvaged", "snapshot_damaged")) else "no repair needed"
-    expect_equal("the host may refuse this damage", place in MAY_BE_REFUSED and not is_salvageable, True)
-    wait_until("the other hosts serve", lambda: hosts.serves(1))
-    if "start_failed" not in cluster.log(0):
-        expect(cluster.log(0), "replace this replica with `raftkit-ctl remove`")
-        return "replicas refused"
-    expect_equal("the exit status", exit_status(cluster, 0), 1)
-    expect(cluster.log(0), "start it as a new host")
-    return "refused"
+    cluster.start_member(0)
+    outcome = "healed" if hosts.heals() else "refused"
+    if outcome == "refused":
+        expect_equal("the host may refuse this damage", place in MAY_BE_REFUSED, True)
+        expect_equal("the exit status", exit_status(cluster, 0), 1)
+        expect(cluster.log(0), "start it as a new host")
+        shutil.rmtree(cluster.data(0))
+        cluster.start_member(0)
+        expect_equal("the new host heals", hosts.heals(), True)
+    cluster.terminate(2)  # Each group now needs host 0.
+    hosts.write(0)
+    return outcome
 
 
 if __name__ == "__main__":

@@ -3,7 +3,8 @@
 
 A caller on each host keeps counting and reading words, and a fourth host joins during the first faults. While one host is away, the
 callers of the others must get answers. Each word's history must be linearizable, and no call may count twice. At the end the replicas must
-be spread evenly, and every host must return the same counts.
+be spread evenly, and every host must return the same counts. Two faults may overlap, and one host loses its directory. Now and then a caller
+takes a backup, and a cluster that is restored from the last one must have every count that was known before it.
 
 Exit status: 0 if all checks hold, 1 if not, 77 without root, namespaces or loop devices.
 """
@@ -13,21 +14,21 @@ import collections
 import itertools
 import math
 import random
-import subprocess
+import shutil
 import sys
 import threading
 import time
 from typing import NamedTuple
 
-import shards_faults
+from harness import host_faults
+from harness.cases import Failed
+from harness.host_machines import FOUNDERS, HOSTS, NEWCOMER, STEP_SECONDS, Machines
 from harness.members import wait_until
-from harness.shards_machines import HOSTS, Machines, demo
 
 WORDS = [f"word{number}" for number in range(64)]
 REPLICAS = 16 * 3
-FLAGS = [*shards_faults.FLAGS, "--election-timeout=500"]
-# The example has no handler for SIGTERM.
-FAULTS = [fault for fault in shards_faults.FAULTS if fault is not shards_faults.terminate]
+# The logs are short, so that the hosts take and send snapshots, and free the shared log.
+FLAGS = ["--snapshot-count=40", "--snapshot-catchup-entries=5", "--heartbeat-interval=50", "--election-timeout=500"]
 
 
 class Call(NamedTuple):
@@ -37,30 +38,13 @@ class Call(NamedTuple):
     value: int | None  # None: the outcome is unknown
 
 
-class WordMachines(Machines):
-    """Each host takes one line at a time on its standard input."""
-
-    def start(self, host: int) -> None:
-        command = [word for word in self.command(host) if not word.startswith("--listen-client-urls")]
-        with open(self.directory / f"host{host}.log", "ab") as log:
-            self.processes[host] = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, bufsize=0)
-
-    def ask(self, host: int, line: str) -> str | None:
-        """Returns None if the line was not sent."""
-        try:
-            process = self.processes[host]
-            process.stdin.write(f"{line}\n".encode())
-        except (KeyError, OSError):
-            return None
-        answer = process.stdout.readline().decode()
-        return answer.strip() if answer.endswith("\n") else ""
-
-
 class Load:
     """One caller for each host."""
 
-    def __init__(self, cluster: WordMachines, seed: int) -> None:
+    def __init__(self, cluster: Machines, seed: int, takes_backups: bool = False) -> None:
         self.cluster = cluster
+        self.backups: list[tuple[float, float, str]] = []  # when each began and ended, and its directory
+        self._backup_share = 0.001 if takes_backups else 0
         self.history: dict[str, list[Call]] = {word: [] for word in WORDS}
         self.answered: collections.Counter[int] = collections.Counter()
         self.errors: collections.Counter[str] = collections.Counter()
@@ -84,13 +68,21 @@ class Load:
     def _repeat(self, host: int, chance: random.Random) -> None:
         while not self._stop.wait(0.002):
             self.call(host, chance.choice(WORDS), chance.random() < 0.6)
+            if chance.random() < self._backup_share:
+                self.back_up(host)
+
+    def back_up(self, host: int) -> None:
+        began = time.monotonic()
+        directory = f"{self.cluster.directory}/backup-{began}"
+        if self.cluster.ask(host, f"/backup {directory}") == "done":
+            self.backups.append((began, time.monotonic(), directory))
 
     def await_answers(self, hosts: list[int]) -> None:
         """So many calls reach nearly every group."""
         goals = {host: self.answered[host] + 60 for host in hosts}
         wait_until(f"the callers on the hosts {hosts} get answers",
                    lambda: self.cluster.check_processes() or all(self.answered[host] >= goal for host, goal in goals.items()),
-                   demo.STEP_SECONDS)
+                   STEP_SECONDS)
 
     def stop(self) -> None:
         self._stop.set()
@@ -117,11 +109,11 @@ def find_violation(calls: list[Call]) -> str | None:
 def check_history(load: Load) -> None:
     for word, calls in load.history.items():
         if violation := find_violation(calls):
-            raise demo.Failed(f"{word}: {violation}")
+            raise Failed(f"{word}: {violation}")
     calls = max(load.history.values(), key=len)
     for planted in (calls[-1].value - 1, len(calls) + 1):
         if not find_violation([*calls, Call(False, math.inf, math.inf, planted)]):
-            raise demo.Failed(f"the checker does not notice a planted read of {planted}")
+            raise Failed(f"the checker does not notice a planted read of {planted}")
     print(f"{len(WORDS)} histories are linearizable: {load.answered.total()} answers, and these errors: {dict(load.errors)}")
 
 
@@ -132,39 +124,69 @@ def is_even(status: str) -> bool:
     return shares == [REPLICAS // len(HOSTS)] * len(HOSTS)
 
 
-def check_end(cluster: WordMachines, load: Load) -> None:
-    wait_until("the replicas are spread evenly", lambda: is_even(cluster.ask(0, "/status") or ""), demo.STEP_SECONDS)
+def check_end(cluster: Machines, load: Load) -> None:
+    wait_until("the replicas are spread evenly", lambda: is_even(cluster.ask(0, "/status") or ""), STEP_SECONDS)
     for word, host in itertools.product(WORDS, HOSTS):
         if load.call(host, word, False) is None:
-            raise demo.Failed(f"host {host} cannot read {word}: {dict(load.errors)}")
+            raise Failed(f"host {host} cannot read {word}: {dict(load.errors)}")
     check_history(load)
 
 
-def run(cluster: WordMachines, options: argparse.Namespace) -> None:
+def check_backup(cluster: Machines, load: Load) -> None:
+    if not load.backups:
+        raise Failed("no backup has succeeded")
+    began, ended, directory = load.backups[-1]
+    cluster.close()
+    url = "http://127.0.0.1:7103"
+    cluster.start(0, [*cluster.command(0)[:3], f"--data-dir={cluster.directory}/restored", f"--listen-peer-urls={url}", f"--initial-advertise-peer-urls={url}",
+                      f"--initial-cluster=default={url}", f"--initial-backup={directory}"])
+    for word, calls in load.history.items():
+        answer = cluster.ask(0, f"?{word}") or ""
+        if violation := find_violation([*calls, Call(False, began, ended, int(answer))]) if answer.isdigit() else answer or "no answer":
+            raise Failed(f"the restored count of {word}: {violation}")
+    print(f"the last of {len(load.backups)} backups is a state from the time of its call")
+
+
+def strike(cluster: Machines, load: Load, fault, chance: random.Random) -> None:
+    host, other = chance.sample(HOSTS, 2)
+    overlaps = fault is not host_faults.cut_all_power and chance.random() < 0.3
+    print(f"{fault.__name__} at host {host}{' with a second fault' * overlaps}, after {load.answered.total()} answers", flush=True)
+    for has_quorum in fault(cluster, host):
+        time.sleep(chance.uniform(0.2, 2))
+        for _ in chance.choice([host_faults.kill, host_faults.freeze])(cluster, other) if overlaps else []:
+            time.sleep(chance.uniform(0.2, 2))
+        load.await_answers([each for each in HOSTS if each != host and has_quorum])
+    load.await_answers(list(HOSTS))
+
+
+def wipe(cluster: Machines, host: int):
+    """The new host takes the name of the old one."""
+    cluster.kill(host)
+    shutil.rmtree(cluster.directory / f"host{host}/data")
+    yield True
+    cluster.start(host)
+
+
+def run(cluster: Machines, options: argparse.Namespace) -> None:
     cluster.set_up()
-    *founders, newcomer = HOSTS
-    load = Load(cluster, options.seed)
-    for host in founders:
+    load = Load(cluster, options.seed, takes_backups=True)
+    for host in FOUNDERS:
         cluster.start(host)
-    load.await_answers(founders)
-    cluster.start(newcomer)
+    load.await_answers(FOUNDERS)
+    cluster.start(NEWCOMER)
     load.await_answers(list(HOSTS))
     chance = random.Random(options.seed)
-    for fault in [each for _ in range(options.rounds) for each in chance.sample(FAULTS, len(FAULTS))]:
-        host = chance.choice(HOSTS)
-        print(f"{fault.__name__} at host {host}, after {load.answered.total()} answers", flush=True)
-        for has_quorum in fault(cluster, host):
-            time.sleep(chance.uniform(0.2, 2))
-            load.await_answers([other for other in HOSTS if other != host and has_quorum])
-        load.await_answers(list(HOSTS))
+    for fault in [*(each for _ in range(options.rounds) for each in chance.sample(host_faults.FAULTS, len(host_faults.FAULTS))), wipe]:
+        strike(cluster, load, fault, chance)
     load.stop()
     check_end(cluster, load)
+    check_backup(cluster, load)
 
 
 def main() -> int:
-    options, flags = shards_faults.parse_flags(argparse.ArgumentParser(description=__doc__.splitlines()[0]))
-    cluster = WordMachines(options.program, options.directory.resolve(), 7100, [*FLAGS, *flags])
-    return shards_faults.judge(cluster, lambda: run(cluster, options))
+    options, flags = host_faults.parse_flags(argparse.ArgumentParser(description=__doc__.splitlines()[0]))
+    cluster = Machines(options.program, options.directory.resolve(), [*FLAGS, *flags])
+    return host_faults.judge(cluster, lambda: run(cluster, options))
 
 
 if __name__ == "__main__":

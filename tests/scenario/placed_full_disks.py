@@ -14,15 +14,14 @@ import subprocess
 import sys
 
 import placed_faults
-import shards_faults
+from harness import host_faults
+from harness.cases import Failed
+from harness.host_machines import FOUNDERS, HOSTS, NEWCOMER, STEP_SECONDS, Machines
 from harness.members import wait_until
-from harness.shards_machines import HOSTS, demo
-
-*FOUNDERS, NEWCOMER = HOSTS
 
 
 class Trial:
-    def __init__(self, cluster: placed_faults.WordMachines, seed: int) -> None:
+    def __init__(self, cluster: Machines, seed: int) -> None:
         self.cluster = cluster
         self.load = placed_faults.Load(cluster, seed)
 
@@ -33,11 +32,11 @@ class Trial:
         """Runs in the network namespace of the host, because the control socket has an abstract name."""
         return subprocess.run(["nsenter", f"--net=/run/netns/host{host}", pathlib.Path(self.cluster.program).with_name("raftkit-ctl"),
                                f"--data-dir={self.disk(host)}/data", *arguments],
-                              capture_output=True, text=True, check=False, timeout=demo.STEP_SECONDS)
+                              capture_output=True, text=True, check=False, timeout=STEP_SECONDS)
 
     def must(self, host: int, *arguments: str) -> None:
         if (done := self.ctl(host, *arguments)).returncode != 0:
-            raise demo.Failed(f"raftkit-ctl {' '.join(arguments)}: {done.stdout}{done.stderr}")
+            raise Failed(f"raftkit-ctl {' '.join(arguments)}: {done.stdout}{done.stderr}")
 
     def fill(self, host: int) -> None:
         """Also takes the blocks that the file system keeps for root."""
@@ -53,12 +52,12 @@ class Trial:
         trap = self.disk(host).with_suffix(f".{moment}")
         trap.touch()
         cause()
-        wait_until(f"host {host} fills its disk at a {moment}", lambda: not trap.exists(), demo.STEP_SECONDS)
+        wait_until(f"host {host} fills its disk at a {moment}", lambda: not trap.exists(), STEP_SECONDS)
 
     def make_room(self, hosts: list[int]) -> None:
         for host in hosts:
             (self.disk(host) / "ballast").unlink()
-        wait_until("all is well", self.is_well, demo.STEP_SECONDS)
+        wait_until("all is well", self.is_well, STEP_SECONDS)
 
     def is_well(self) -> bool:
         """The test kills each founder three times, which rightly leaves a warning."""
@@ -106,10 +105,10 @@ class Trial:
         for host in hosts:
             for word in placed_faults.WORDS:
                 if self.load.call(host, word, False) is None:
-                    raise demo.Failed(f"host {host} cannot read {word}: {dict(self.load.errors)}")
+                    raise Failed(f"host {host} cannot read {word}: {dict(self.load.errors)}")
 
 
-def run(cluster: placed_faults.WordMachines, seed: int) -> None:
+def run(cluster: Machines, seed: int) -> None:
     cluster.set_up()
     trial = Trial(cluster, seed)
     for host in FOUNDERS:
@@ -123,7 +122,7 @@ def run(cluster: placed_faults.WordMachines, seed: int) -> None:
                 trial.load.await_answers(FOUNDERS)
             trial.make_room([host])
     if trial.load.errors:
-        raise demo.Failed(f"one full disk has made calls fail: {dict(trial.load.errors)}")
+        raise Failed(f"one full disk has made calls fail: {dict(trial.load.errors)}")
     trial.everywhere()
     trial.make_room(FOUNDERS)
     trial.read_all(list(HOSTS))
@@ -131,9 +130,9 @@ def run(cluster: placed_faults.WordMachines, seed: int) -> None:
 
 
 def main() -> int:
-    options, flags = shards_faults.parse_flags(argparse.ArgumentParser(description=__doc__.splitlines()[0]))
-    cluster = placed_faults.WordMachines(options.program, options.directory.resolve(), 7100, [*placed_faults.FLAGS, *flags])
-    return shards_faults.judge(cluster, lambda: run(cluster, options.seed))
+    options, flags = host_faults.parse_flags(argparse.ArgumentParser(description=__doc__.splitlines()[0]))
+    cluster = Machines(options.program, options.directory.resolve(), [*placed_faults.FLAGS, *flags])
+    return host_faults.judge(cluster, lambda: run(cluster, options.seed))
 
 
 if __name__ == "__main__":

@@ -19,17 +19,17 @@ import sys
 import tempfile
 
 import placed_faults
-import shards_faults
-from harness import pages
+from harness import host_faults, pages
+from harness.cases import Failed
+from harness.host_machines import HOSTS, STEP_SECONDS, Machines
 from harness.members import wait_until
 from harness.releases import PREVIOUS_RELEASE, released_program
-from harness.shards_machines import HOSTS, demo
 
 STEPS = pages.blocks("docs/operating/upgrade.md")
 
 
 class Upgrade:
-    def __init__(self, cluster: placed_faults.WordMachines, seed: int) -> None:
+    def __init__(self, cluster: Machines, seed: int) -> None:
         self.cluster = cluster
         self.tools = pathlib.Path(cluster.program).parent
         self.load = placed_faults.Load(cluster, seed)
@@ -42,9 +42,9 @@ class Upgrade:
         with tempfile.TemporaryDirectory() as home:
             variables = dict(os.environ, PATH=f"{self.tools}:{os.environ['PATH']}", RAFTKIT_DATA_DIR=self.data(host))
             done = subprocess.run(["nsenter", f"--net=/run/netns/host{host}", "bash", "-ec", commands], cwd=home, env=variables,
-                                  capture_output=True, text=True, timeout=2 * demo.STEP_SECONDS, check=False)
+                                  capture_output=True, text=True, timeout=2 * STEP_SECONDS, check=False)
         if done.returncode != 0:
-            raise demo.Failed(f"{commands!r} has ended with {done.returncode} on host {host}: {done.stdout}{done.stderr}")
+            raise Failed(f"{commands!r} has ended with {done.returncode} on host {host}: {done.stdout}{done.stderr}")
         return done.stdout
 
     def origin_of(self, host: int) -> str | None:
@@ -56,12 +56,12 @@ class Upgrade:
     def settle(self) -> None:
         self.load.await_answers(list(HOSTS))
         wait_until("all is well", lambda: self.shell(0, "raftkit-ctl status || true").startswith("All is well with 4 hosts"),
-                   demo.STEP_SECONDS)
+                   STEP_SECONDS)
 
     def stop(self, host: int, how: signal.Signals) -> None:
         process = self.cluster.processes.pop(host)
         process.send_signal(how)
-        process.wait(demo.STEP_SECONDS)
+        process.wait(STEP_SECONDS)
 
     def roll(self, program: str, how: signal.Signals) -> None:
         print(f"restarting the hosts as {program} with {how.name}, after {self.load.answered.total()} answers", flush=True)
@@ -81,9 +81,9 @@ class Upgrade:
         self.stop(host, signal.SIGTERM)
         command = [newer if word == self.cluster.program else word for word in self.cluster.command(host) if "--listen" not in word]
         failed = subprocess.run([*command, "--listen-peer-urls=http://10.0.0.200:7101"], stdin=subprocess.DEVNULL, capture_output=True,
-                                text=True, timeout=demo.STEP_SECONDS, check=False)
+                                text=True, timeout=STEP_SECONDS, check=False)
         if failed.returncode != 1 or "10.0.0.200" not in failed.stderr.splitlines()[-1]:
-            raise demo.Failed(f"the start has not failed as planned: {failed}")
+            raise Failed(f"the start has not failed as planned: {failed}")
         self.cluster.start(host)
         self.shell(host, STEPS["after each host"])
 
@@ -120,11 +120,11 @@ class Upgrade:
             origins.clear()
             origins.update(map(self.origin_of, HOSTS))
             return len(origins) == 1 and None not in origins
-        wait_until("all hosts have stored one origin", agree, demo.STEP_SECONDS)
+        wait_until("all hosts have stored one origin", agree, STEP_SECONDS)
         return origins.pop()
 
 
-def run(cluster: placed_faults.WordMachines, older: str, is_previous: bool, seed: int) -> None:
+def run(cluster: Machines, older: str, is_previous: bool, seed: int) -> None:
     cluster.set_up()
     newer = cluster.program
     upgrade = Upgrade(cluster, seed)
@@ -155,16 +155,16 @@ def run(cluster: placed_faults.WordMachines, older: str, is_previous: bool, seed
     upgrade.load.stop()
     placed_faults.check_end(cluster, upgrade.load)
     if (last := upgrade.await_origin()) != origin:
-        raise demo.Failed(f"the origin has changed from {origin} to {last}")
+        raise Failed(f"the origin has changed from {origin} to {last}")
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--older", default=PREVIOUS_RELEASE, help="the commit of the older sharded-word-count")
-    options, flags = shards_faults.parse_flags(parser)
+    options, flags = host_faults.parse_flags(parser)
     older = released_program(options.older, "sharded-word-count")
-    cluster = placed_faults.WordMachines(options.program, options.directory.resolve(), 7100, [*placed_faults.FLAGS, *flags])
-    return shards_faults.judge(cluster, lambda: run(cluster, older, options.older == PREVIOUS_RELEASE, options.seed))
+    cluster = Machines(options.program, options.directory.resolve(), [*placed_faults.FLAGS, *flags])
+    return host_faults.judge(cluster, lambda: run(cluster, older, options.older == PREVIOUS_RELEASE, options.seed))
 
 
 if __name__ == "__main__":

@@ -1,21 +1,20 @@
-"""Hosts of examples/shards, each with a network namespace of its own and a disk whose power can be cut.
+"""Hosts of a word count, each with a network namespace of its own and a disk whose power can be cut.
 
 The caller must be root, in mount and network namespaces of its own.
 """
 import fcntl
 import os
+import pathlib
 import signal
 import struct
 import subprocess
-import sys
 
 from harness import members
-from harness import pages
-
-sys.path.append(str(pages.ROOT / "examples/shards"))
-import demo
+from harness.cases import Failed
 
 HOSTS = range(4)
+*FOUNDERS, NEWCOMER = HOSTS
+STEP_SECONDS = 120
 IMAGE_BYTES = 1 << 30
 # The ioctl that shuts an ext4 file system down, and its flag for not writing the journal. Unsynced data are lost.
 SHUTDOWN, WITHOUT_JOURNAL = 0x8004587D, 2
@@ -35,13 +34,54 @@ def address(host):
     return f"10.0.0.{host + 1}"
 
 
-class Machines(demo.Cluster):
-    def url(self, host, is_peer=False):
-        return f"http://{address(host)}:{self.port + is_peer}"
+class Machines:
+    """Each host takes one line at a time on its standard input. Its data and its log are in `directory`."""
 
-    def command(self, host):
+    def __init__(self, program: str, directory: pathlib.Path, flags: list[str]) -> None:
+        self.program = program
+        self.directory = directory
+        self.flags = flags
+        self.processes: dict[int, subprocess.Popen] = {}
+
+    def command(self, host: int) -> list[str]:
+        urls = [f"http://{address(each)}:7101" for each in HOSTS]
+        founders = ",".join(f"host{each}={urls[each]}" for each in FOUNDERS)
         # `ip netns exec` would copy the mounts, and so keep the other hosts' file systems alive through a power cut.
-        return ["nsenter", f"--net=/run/netns/host{host}", *super().command(host)]
+        return ["nsenter", f"--net=/run/netns/host{host}", self.program, f"--name=host{host}", f"--data-dir={self.directory}/host{host}/data",
+                f"--listen-peer-urls={urls[host]}", f"--initial-advertise-peer-urls={urls[host]}",
+                f"--initial-cluster={founders}" if host in FOUNDERS else f"--initial-join={urls[0]}", *self.flags]
+
+    def start(self, host: int, command: list[str] | None = None) -> None:
+        with open(self.directory / f"host{host}.log", "ab") as log:
+            self.processes[host] = subprocess.Popen(command or self.command(host), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, bufsize=0)
+
+    def ask(self, host: int, line: str) -> str | None:
+        """Returns None if the line was not sent."""
+        try:
+            process = self.processes[host]
+            process.stdin.write(f"{line}\n".encode())
+        except (KeyError, OSError):
+            return None
+        answer = process.stdout.readline().decode()
+        return answer.strip() if answer.endswith("\n") else ""
+
+    def kill(self, host: int) -> None:
+        process = self.processes.pop(host)
+        process.kill()
+        process.wait()
+
+    def check_processes(self) -> None:
+        for host, process in self.processes.items():
+            if process.poll() is not None:
+                raise Failed(f"host {host} has ended with status {process.returncode}")
+
+    def close(self) -> None:
+        for host in list(self.processes):
+            self.kill(host)
+
+    def show_logs(self) -> None:
+        for log in sorted(self.directory.glob("*.log")):
+            print(f"--- {log}", *log.read_text(errors="replace").splitlines()[-15:], sep="\n")
 
     def set_up(self):
         try:
@@ -72,9 +112,9 @@ class Machines(demo.Cluster):
     def _mount(self, host):
         must("mount", "-o", "loop,noinit_itable", self.directory / f"host{host}.image", self.directory / f"host{host}")
 
-    def drop_packets(self, host, senders):
-        """From now on `host` silently drops the packets of exactly these hosts. Clients still reach it."""
-        rules = "".join(f"ip saddr {address(sender)} drop\n" for sender in senders)
+    def drop_packets(self, host, senders, only=""):
+        """From now on `host` silently drops the packets of exactly these hosts. `only` is a further condition of nft."""
+        rules = "".join(f"ip saddr {address(sender)} {only} drop\n" for sender in senders)
         must("nsenter", f"--net=/run/netns/host{host}", "nft", "-f", "-",
              stdin=f"flush ruleset\ntable ip faults {{\nchain input {{\ntype filter hook input priority 0\n{rules}}}\n}}\n")
 

@@ -1,4 +1,5 @@
-// One host of a map whose keys are spread over many Raft groups. See README.md.
+// One host of a map whose keys are spread over many Raft groups, which it places by hand. The tests
+// of released data need it, because earlier releases have written such directories.
 #include <chrono>
 #include <csignal>
 #include <cstdint>
