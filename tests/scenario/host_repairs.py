@@ -17,7 +17,7 @@ from harness.members import SLOWDOWN, Cluster, wait_until
 
 FLAGS = ["--snapshot-count=8", "--check-interval=500ms", "--replace-after=8s", *FAST_ELECTIONS]
 WORDS = [f"word{number}" for number in range(48)]
-LIST_OF_HOSTS = f"groups/{2 ** 64 - 1}"
+LIST_OF_HOSTS = f"groups/{0xfe68_6f73_7473_9d41}"
 FILES = {"log": "wal/*.wal", "table": "groups/*/state/**/*.sst", "manifest": "groups/*/state/**/MANIFEST-*", "list of hosts": f"{LIST_OF_HOSTS}/snapshots/*.snap",
          "identity": "identity", "advertised": "advertised", "addresses": "addresses", "range": "group-range", "program": "program"}
 DIRECTORIES = {"log directory": "wal", "groups directory": "groups", "group's directory": "groups/?", "list's directory": LIST_OF_HOSTS}
