@@ -138,7 +138,8 @@ bool StateStreams::is_left(Stream& stream) const {
   if (site_.is_stopping() || (stream.cut && stream.cut->expired())) return true;
   if (stream.needed_since) return is_overdue(stream);
   if (stream.cut) stream.used_at = site_.now();
-  return site_.now() >= stream.used_at + 60 * site_.timeout_ticks();
+  const bool runs = site_.find(stream.group) != nullptr;
+  return site_.now() >= stream.used_at + (runs ? 60 : 10) * site_.timeout_ticks();
 }
 
 void StateStreams::tick() {
