@@ -151,6 +151,8 @@ if(RAFTKIT_BUILD_EXAMPLES)
   raftkit_test(unit/simulated_example
     COMMAND sh -c "'$<TARGET_FILE:simulated>' && \
                           ! '$<TARGET_FILE:simulated>' --bug chance && \
+                          '$<TARGET_FILE:simulated>' --placed --seed 1 && \
+                          ! '$<TARGET_FILE:simulated>' --placed --bug snapshot && \
                           ! '$<TARGET_FILE:simulated>' --bug snapshot")
   raftkit_test(unit/jobs_example COMMAND $<TARGET_FILE:jobs_simulated>)
   raftkit_busy_tests(unit/simulated_example unit/jobs_example)

@@ -4,6 +4,7 @@
 //   simulated                 the machine as it should be: all seeds pass
 //   simulated --bug chance    one that answers by chance
 //   simulated --bug snapshot  one whose snapshot leaves something out
+//   simulated --placed        a sharded shop, whose cluster places its groups
 //   simulated --bug ... --seed S --trace    one run, event by event
 //   simulated --bug ... --page FILE         the failed run as an HTML page
 #include <cstring>
@@ -71,33 +72,43 @@ class TicketShop final : public StateMachine {
   std::map<std::string, int> sold_;
 };
 
-std::string command_line(Bug bug, std::uint64_t seed) {
-  std::string line = "simulated";
+struct Setup {
+  Bug bug = Bug::none;
+  bool is_placed = false;
+};
+
+std::string command_line(Setup setup, std::uint64_t seed) {
+  const auto [bug, is_placed] = setup;
+  std::string line = is_placed ? "simulated --placed" : "simulated";
   if (bug != Bug::none) line += bug == Bug::chance ? " --bug chance" : " --bug snapshot";
   return line + " --seed " + std::to_string(seed) + " --trace";
 }
 
-testing::SimulationReport run(Bug bug,
+testing::SimulationReport run(Setup setup,
                               std::uint64_t seed,
                               std::ostream* trace,
                               std::ostream* page) {
   testing::SimulationOptions options;
   options.seed = seed;
   options.duration = std::chrono::seconds(30);
-  options.state_machine = [bug](NodeId) { return std::make_unique<TicketShop>(bug); };
+  options.owned = options.placed = setup.is_placed;
+  options.groups = setup.is_placed ? 3 : 0;
+  options.member_state_machine = [setup](const testing::SimMember&) {
+    return std::make_unique<TicketShop>(setup.bug);
+  };
   options.command = [](std::uint64_t number) {
     return Bytes::copy_of("customer" + std::to_string(number % 40));
   };
   options.trace = trace;
   options.page = page;
-  options.reproduce = command_line(bug, seed);
+  options.reproduce = command_line(setup, seed);
   return testing::simulate(options);
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  Bug bug = Bug::none;
+  Setup setup;
   std::uint64_t first = 1;
   std::uint64_t seeds = 100;
   std::ostream* trace = nullptr;
@@ -107,11 +118,13 @@ int main(int argc, char** argv) {
     const std::string value = i + 1 < argc ? argv[i + 1] : "";
     if (option == "--trace") {
       trace = &std::cout;
+    } else if (option == "--placed") {
+      setup.is_placed = true;
     } else if (option == "--page" && !value.empty()) {
       page_path = value;
       ++i;
     } else if (option == "--bug" && (value == "chance" || value == "snapshot")) {
-      bug = value == "chance" ? Bug::chance : Bug::snapshot;
+      setup.bug = value == "chance" ? Bug::chance : Bug::snapshot;
       ++i;
     } else if (option == "--seed" && !value.empty() &&
                value.find_first_not_of("0123456789") == std::string::npos) {
@@ -119,21 +132,22 @@ int main(int argc, char** argv) {
       seeds = 1;
       ++i;
     } else {
-      std::cerr << "usage: simulated [--bug chance|snapshot] [--seed S] [--trace] [--page FILE]\n";
+      std::cerr << "usage: simulated [--bug chance|snapshot] [--placed] [--seed S] [--trace] "
+                   "[--page FILE]\n";
       return 2;
     }
   }
 
   std::uint64_t operations = 0;
   for (std::uint64_t seed = first; seed < first + seeds; ++seed) {
-    const auto report = run(bug, seed, trace, nullptr);
+    const auto report = run(setup, seed, trace, nullptr);
     operations += report.appended;
     if (!report.failure) continue;
     std::cout << "seed " << seed << ", event " << report.events << ": " << *report.failure << '\n'
-              << "to reproduce: " << command_line(bug, seed) << '\n';
+              << "to reproduce: " << command_line(setup, seed) << '\n';
     if (!page_path.empty()) {
       std::ofstream page(page_path);
-      run(bug, seed, nullptr, &page);
+      run(setup, seed, nullptr, &page);
       if (!page.flush()) std::cerr << "cannot write " << page_path << '\n';
     }
     return 1;
