@@ -66,8 +66,8 @@ class Series {
   [[nodiscard]] std::string line(const char* suffix,
                                  const std::string& value,
                                  const std::string& bound = {}) const {
-    auto labels = name_.labels;
-    if (!bound.empty()) labels["le"] = bound;
+    std::vector<std::pair<std::string, std::string>> labels(std::from_range, name_.labels);
+    if (!bound.empty()) labels.emplace_back("le", bound);
     std::string text = name_.name + suffix;
     for (char before = '{'; const auto& [label, word] : labels)
       text.append(1, std::exchange(before, ','))

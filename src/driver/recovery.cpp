@@ -269,7 +269,6 @@ Result<Recovered> recover_whole(LogStorage& log,
                                 const RecoverOptions& options) {
   const auto start = find_start(found, snapshots, options);
   if (!start) return start.error();
-
   if (!start->restore && options.state_machine_applied > start->applied) {
     return Error(Errc::state_machine_failed,
                  "StateMachine::applied_index() is " + to_string(options.state_machine_applied) +

@@ -63,10 +63,20 @@ void Agent::found(const Order& order) {
     if (!site_.setup().backup.contains(order.group)) return done(Errc::not_found);
     options.seed = site_.setup().backup.at(order.group);
   }
-  site_.order(order.group,
-              {options, site_.back_in_strand<Result<void>>([done](const Result<void>& started) {
-                 done(started ? error_code() : started.error().code());
-               })});
+  site_.order(
+      order.group,
+      {options,
+       site_.back_in_strand<Result<void>>(
+           [this, done, group = order.group, has_seed = listed->second.is_from_backup](
+               const Result<void>& started) {
+             if (!started && has_seed && !site_.is_stopping())
+               site_.log().log(
+                   LogLevel::warn,
+                   "seed_failed",
+                   "a group cannot start from its backup or seed, and tries again",
+                   {{"group", std::to_string(group.value)}, {"error", started.error().message()}});
+             done(started ? error_code() : started.error().code());
+           })});
 }
 
 void Agent::change(runtime::Group& group, const Order& order) {

@@ -299,10 +299,12 @@ TEST_CASE("A cluster of another size starts from a backup, but not while a file 
 
 TEST_CASE("A cluster starts from seeds, and only if all its founders have them", "[founding]") {
   std::atomic<bool> is_readable = false;
+  const auto log = std::make_shared<Lines>();
   Cluster cluster(3);
   cluster.machine = [](const auto&) { return std::make_unique<Queried>(); };
   const auto start_seeded = [&](std::size_t number) {
     HostLaunchOptions options = cluster.placed(number);
+    options.log_sink = log;
     options.seed = [&is_readable](GroupId group) -> Result<Seed> {
       if (!is_readable) return Error(Errc::io_error, "no old data");
       const Bytes count = Bytes::copy_of(std::to_string(100 + group.value));
@@ -316,11 +318,7 @@ TEST_CASE("A cluster starts from seeds, and only if all its founders have them",
   await_reason(cluster[0], "seed");
   cluster.stop(0);
   start_seeded(0);
-  wait_until([&] {
-    return std::ranges::any_of(must(cluster[0].host_status()).failed, [](const auto& each) {
-      return each.error.message().contains("no old data");
-    });
-  });
+  wait_until([&] { return log->has("seed_failed"); });
 
   is_readable = true;
 

@@ -131,7 +131,7 @@ TEST_CASE("A removed group leaves all hosts, also one that was away, and never r
   cluster.found();
   cluster[2].stop();
   CHECK(error_of(cluster[0].change({.removed = {gone, GroupId{99}}})) == Errc::not_found);
-  CHECK(error_of(cluster[0].change({.removed = {kHostListGroup}})) == Errc::not_found);
+  CHECK(error_of(cluster[0].change({.removed = {kHostListGroup}})) == Errc::invalid_argument);
   count_to(cluster[0], 2);
 
   must(cluster[0].change({.removed = {gone}}));

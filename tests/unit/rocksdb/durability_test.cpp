@@ -103,10 +103,10 @@ TEST_CASE("A snapshot has the captured state, however much is written and synced
   CHECK(first->state_bytes() > 0);
   state.apply({"b"});
   auto synced = state.begin_sync();
-  const bool captures_again = GENERATE(false, true);
+  const std::size_t written = GENERATE(0U, 1U, 8U);
   auto more = std::async(std::launch::async, [&] {
-    captures_again ? static_cast<void>(state.capture())
-                   : static_cast<void>(state.apply(mebibytes(2)));
+    written == 0 ? static_cast<void>(state.capture())
+                 : static_cast<void>(state.apply(mebibytes(written)));
   });
   const bool has_waited = stays_open(more);
   held.unlock();
@@ -115,7 +115,8 @@ TEST_CASE("A snapshot has the captured state, however much is written and synced
   LoneDatabase copy;
   must(copy.restore(*first));
 
-  CHECK((has_waited && must(get(std::exchange(synced, {}))) >= Index{2}));
+  CHECK(has_waited == (written != 1));
+  CHECK(must(get(std::exchange(synced, {}))) >= Index{2});
   CHECK((must(copy.crash()) == Index{1} && copy.machine->rows() == 1));
 }
 

@@ -27,9 +27,8 @@ std::size_t default_cache_bytes() {
   return with_tables().database.table_factory->GetOptions<Tables>()->block_cache->GetCapacity();
 }
 
-TEST_CASE("Without a pool, a database has the cache and the write buffers that its options say") {
-  RocksDbOptions options = with_tables();
-  options.database.max_write_buffer_number = 3;
+TEST_CASE("Without a pool, a database has the cache that its options say") {
+  const RocksDbOptions options = with_tables();
   const LoneDatabase first(options);
   const LoneDatabase second(options);
   const Tables tables = tables_of(*second.machine);
@@ -37,9 +36,6 @@ TEST_CASE("Without a pool, a database has the cache and the write buffers that i
   CHECK(tables.block_cache->GetCapacity() <= default_cache_bytes() + (1 << 20));
   CHECK_FALSE(tables.cache_index_and_filter_blocks);
   CHECK(tables.index_type == Tables::kBinarySearch);
-  const auto open = second.machine->database();
-  for (const auto& [name, family] : open->families)
-    CHECK(open->db->GetOptions(family).max_write_buffer_number == 3);
 }
 
 TEST_CASE("A cache that the program holds is kept, whatever its size") {

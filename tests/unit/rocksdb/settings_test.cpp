@@ -57,7 +57,7 @@ TEST_CASE("Only a pooled or placed database gets more write buffers") {
   const bool is_placed = GENERATE(false, true);
   const auto settings = must(rocks::Settings::make(
       {}, {.directory = "", .is_placed = is_placed}, rocksdb::NewLRUCache(1 << 20)));
-  CHECK(settings.families[0].options.max_write_buffer_number == (is_placed ? 16 : 2));
+  CHECK(settings.most_unflushed_bytes == (is_placed ? 16U : 2U) * settings.flush_bytes);
 }
 
 TEST_CASE("A manager without a limit stays with RocksDB") {
