@@ -15,7 +15,7 @@ from harness.cases import expect
 from harness.damage import FAST_ELECTIONS, Cell, damage, put_back, run_table, shuffled_cells, used_part
 from harness.members import SLOWDOWN, Cluster, wait_until
 
-FLAGS = ["--snapshot-count=8", "--check-interval=500ms", "--replace-after=8s", *FAST_ELECTIONS]
+FLAGS = ["--snapshot-count=8", "--replace-after=8s", *FAST_ELECTIONS]
 WORDS = [f"word{number}" for number in range(48)]
 LIST_OF_HOSTS = f"groups/{0xfe68_6f73_7473_9d41}"
 FILES = {"log": "wal/*.wal", "table": "groups/*/state/**/*.sst", "manifest": "groups/*/state/**/MANIFEST-*", "list of hosts": f"{LIST_OF_HOSTS}/snapshots/*.snap",
