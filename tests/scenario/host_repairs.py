@@ -21,7 +21,7 @@ LIST_OF_HOSTS = f"groups/{0xfe68_6f73_7473_9d41}"
 FILES = {"log": "wal/*.wal", "table": "groups/*/state/**/*.sst", "manifest": "groups/*/state/**/MANIFEST-*", "list of hosts": f"{LIST_OF_HOSTS}/snapshots/*.snap",
          "identity": "identity", "advertised": "advertised", "addresses": "addresses", "range": "group-range", "program": "program"}
 DIRECTORIES = {"log directory": "wal", "groups directory": "groups", "group's directory": "groups/?", "list's directory": LIST_OF_HOSTS}
-MAY_BE_REFUSED = ["log", "identity", "log directory"]
+MAY_BE_REFUSED = ["log", "identity", "log directory", "program"]
 
 
 class Hosts:
@@ -58,14 +58,17 @@ class Hosts:
 
     def heals(self) -> bool:
         """Host 0 must give no wrong answer meanwhile."""
+        def has_refused() -> bool:
+            return self.cluster.processes[0].poll() is not None or "replica_not_started" in self.cluster.log(0).rpartition("listening_for_peers")[2]
+
         def is_decided() -> bool:
             answers = [self.ask(0, f"?{word}") for word in WORDS]
             expect_equal("the wrong counts", {each for each in answers if each.isdigit()} - {str(self.round)}, set())
-            return self.cluster.processes[0].poll() is not None or (all(map(str.isdigit, answers)) and self.is_well())
+            return has_refused() or (all(map(str.isdigit, answers)) and self.is_well())
 
         self.write()
-        wait_until("the host heals or exits", is_decided, 90 * SLOWDOWN)
-        return self.cluster.processes[0].poll() is None
+        wait_until("the host heals or refuses", is_decided, 90 * SLOWDOWN)
+        return not has_refused()
 
     def find(self, place: str) -> list[pathlib.Path]:
         found = sorted(pathlib.Path(self.cluster.data(0), "member").glob((FILES | DIRECTORIES)[place]))
@@ -91,11 +94,16 @@ def trial(cluster: Cluster, cell: Cell, seed: int) -> str:
     outcome = "healed" if hosts.heals() else "refused"
     if outcome == "refused":
         expect_equal("the host may refuse this damage", place in MAY_BE_REFUSED, True)
-        expect_equal("the exit status", exit_status(cluster, 0), 1)
-        expect(cluster.log(0), "start it as a new host")
-        shutil.rmtree(cluster.data(0))
+        if "replica_not_started" in cluster.log(0):  # No fourth host could take those replicas.
+            cluster.terminate(0)
+        else:
+            expect_equal("the exit status", exit_status(cluster, 0), 1)
+            expect(cluster.log(0), f"or remove {path}" if place == "program" else "start it as a new host")
+        path.unlink() if place == "program" else shutil.rmtree(cluster.data(0))
+        starts = cluster.log(0).count("listening_for_peers")
         cluster.start_member(0)
-        expect_equal("the new host heals", hosts.heals(), True)
+        wait_until("the host starts", lambda: cluster.log(0).count("listening_for_peers") > starts)
+        expect_equal("the way out has worked", hosts.heals(), True)
     cluster.terminate(2)  # Each group now needs host 0.
     hosts.write(0)
     return outcome
