@@ -148,8 +148,10 @@ TEST_CASE("A captured source names the term and membership, and outlives the nod
 
 TEST_CASE("A capture that fails is reported and does not stop the node", "[node]") {
   Probe probe(each_kind());
-  probe.instead_of_capture = [calls = 0]() mutable -> Probe::Source {
-    if (++calls == 1) return Error(Errc::out_of_space, "no room for a checkpoint");
+  const bool saves_empty_state = probe.kind() == StateMachineKind::in_memory;
+  probe.instead_of_capture = [calls = saves_empty_state ? -1 : 0]() mutable -> Probe::Source {
+    if (++calls == 0) return Errc::not_supported;
+    if (calls == 1) return Error(Errc::out_of_space, "no room for a checkpoint");
     if (calls == 2) return SourcePtr();
     throw std::runtime_error("broken");
   };
@@ -207,7 +209,8 @@ TEST_CASE("A requested snapshot is durable and the log is compacted when it comp
 
   CHECK(node.status().first == last + 1);
   const bool on_disk = probe.kind() == StateMachineKind::on_disk;
-  CHECK((on_disk ? probe.synced.load() : cluster.snapshots(1).list()->at(0).last.index) == last);
+  CHECK((on_disk ? probe.synced.load() : cluster.snapshots(1).list()->back().last.index) == last);
+  wait_until([&] { return cluster.snapshots(1).list()->size() == (on_disk ? 0U : 1U); });
 }
 
 TEST_CASE("A state machine without snapshots answers not_supported and goes on", "[node]") {

@@ -167,8 +167,10 @@ TEST_CASE("Without faults one leader stays, and every request succeeds", "[simul
     const auto report = simulate(options);
     CHECK_FALSE(report.failure);
     CHECK(report.appended > 100);
-    // At its end, a run may cut off a minority, and the leader with it.
-    const std::string calm = trace.str().substr(0, trace.str().find(" forsake "));
+    // At its end, a run may cut off or restart members, and the leader with them.
+    const std::string all = trace.str();
+    const std::string calm =
+        all.substr(0, std::min({all.find(" forsake "), all.find(" crash "), all.find(" stop ")}));
     CHECK(calm.find(" unknown ") == std::string::npos);
     CHECK(calm.find(" refused ") == std::string::npos);
     CHECK(leader_changes(calm) == 1);

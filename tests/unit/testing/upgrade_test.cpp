@@ -67,7 +67,7 @@ TEST_CASE("A program that declares its versions is upgraded and rolled back unde
   CAPTURE(options.seed);
 
   CHECK(simulate(options).failure.value_or("passed") == "passed");
-  CHECK(has_fee);
+  CHECK((has_fee || options.placed));  // There, the level may rise only after the faults.
 }
 
 TEST_CASE("The simulator notices a forgotten version, and a snapshot that prevents the rollback",

@@ -150,6 +150,19 @@ void SimPlacement::settle() {
   while (add_group()) {
   }
   judge_.settle();
+  const auto is_upgraded = [](const SimHost* host) { return host->is_upgraded; };
+  if (!world_.options.previous_release || world_.is_level_held ||
+      !std::ranges::all_of(orders_.active(world_), is_upgraded))
+    return;
+  const auto has_risen = [](const auto& each) {
+    const SimReplica* leader = each.second.leader();
+    return each.first == kHostListGroup ||
+           (leader != nullptr && leader->driver().membership()->level ==
+                                     leader->state_machine().command_versions().newest);
+  };
+  world_.await(seconds(30), "the level does not rise after the upgrade", [&] {
+    return std::ranges::all_of(world_.groups, has_risen);
+  });
 }
 
 }  // namespace raftkit::testing
