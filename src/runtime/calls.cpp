@@ -93,6 +93,7 @@ void Calls::query(GroupId group, Bytes question, milliseconds retry_for, Answer 
                          limit - std::min(limit, kEnvelopeBytes))));
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the router keeps the question
 void Calls::send_query(GroupId group, Bytes question, milliseconds /*retry_for*/, Answer done) {
   const auto own = engine_.find(group);
   if (own == nullptr) return done(Errc::stopped);

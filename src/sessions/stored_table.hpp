@@ -62,7 +62,9 @@ class StoredTable : private SessionTable::Observer {
 
   void replace(SessionTable table);
   /// Carries out the application's part of `entry`.
-  Bytes unwrapped(const Command& entry, const Bytes& payload, const CarryOut& carry_out) const;
+  [[nodiscard]] Bytes unwrapped(const Command& entry,
+                                const Bytes& payload,
+                                const CarryOut& carry_out) const;
   Bytes take(const PlainCommand& plain, const Command& entry, const CarryOut& carry_out);
   Bytes take(const OpenSession& open, const Command& entry, const CarryOut& carry_out);
   Bytes take(const SessionCommand& command, const Command& entry, const CarryOut& carry_out);

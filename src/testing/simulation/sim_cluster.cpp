@@ -7,7 +7,6 @@
 
 #include "testing/simulation/checks/sim_progress.hpp"
 #include "testing/simulation/endings/sim_move_mistakes.hpp"
-#include "testing/simulation/endings/sim_recovery.hpp"
 #include "testing/simulation/faults/sim_damage.hpp"
 
 namespace raftkit::testing {
@@ -190,7 +189,6 @@ void SimCluster::allow_leaders(SimFault fault) {
 
 void SimCluster::finish() {
   SimRecovery recovery(world_, operator_, faults_);
-  const auto goes_on = [this] { return !world_.is_cut_short() && !faults_.has_left_model(); };
   if (goes_on()) recovery.serve_again();
   if (goes_on()) {
     if (options_.back_up_and_restore && world_.origin == nullptr)
@@ -202,6 +200,11 @@ void SimCluster::finish() {
     check_replay(group);
   }
   if (world_.has_lost_last_copy || (options_.damage && faults_.has_left_model())) return;
+  run_ending(recovery);
+}
+
+/// The seed chooses one of the endings that the layout allows.
+void SimCluster::run_ending(SimRecovery& recovery) {
   if (has_placed_ending(options_) && options_.seed % 4 != 0) return returns_.run();
   if (has_placed_ending(options_) && goes_on()) lasting_.run();
   if (options_.seed % 4 == 0 && !options_.placed) recovery.force_new_group();

@@ -7,6 +7,7 @@
 
 #include "testing/simulation/endings/sim_images.hpp"
 #include "testing/simulation/endings/sim_lasting_faults.hpp"
+#include "testing/simulation/endings/sim_recovery.hpp"
 #include "testing/simulation/endings/sim_returns.hpp"
 #include "testing/simulation/placement/sim_cuts.hpp"
 #include "testing/simulation/placement/sim_placement.hpp"
@@ -37,7 +38,9 @@ class SimCluster {
   [[nodiscard]] bool promises_short_gap() const;
   void check_leaders();
   void allow_leaders(SimFault fault);
+  [[nodiscard]] bool goes_on() const { return !world_.is_cut_short() && !faults_.has_left_model(); }
   void finish();
+  void run_ending(SimRecovery& recovery);
   void check_replay(const SimGroup& group);
   void count();
 

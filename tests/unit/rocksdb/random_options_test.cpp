@@ -89,7 +89,7 @@ void draw_database(Dice& dice, RocksDbOptions& options) {
 }
 
 template <class T>
-T value_of(Result<T> result) {
+T value_of(Result<T> result) {  // NOLINT(performance-unnecessary-value-param): unless T is void
   if (!result) throw std::runtime_error(result.error().message());
   if constexpr (!std::is_void_v<T>) return *std::move(result);
 }

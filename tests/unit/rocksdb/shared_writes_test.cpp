@@ -145,41 +145,51 @@ void fail_a_flush(LoneDatabase& state) {
   state.files.is_full = false;
 }
 
-TEST_CASE("A command that a failed write interrupts starts again only on a new object") {
-  if (!rocks::kGuardsEveryRead) return;
-  base::Renewal renewal;
-  base::Renewal::current() = &renewal;
-  LoneDatabase state(RocksDbOptions{});
-  base::Renewal::current() = nullptr;
-  std::vector<std::string> seen;
-  state.machine->before_command = [&](const Command& command, Batch& batch) {
-    if (command.id.index == Index{1}) return fail_a_flush(state);
-    CHECK_THROWS(read_first(*state.machine->database()->db, batch, 0));
-    seen.emplace_back("interrupted");
-  };
-  std::optional<IndexedRows> next;
-
-  SECTION("which the factory makes") {
-    *renewal.renew = [&] {
-      renewal.holder = nullptr;
-      base::Renewal::current() = &renewal;
-      next.emplace(StateMachineHome{state.root.path()});
-      base::Renewal::current() = nullptr;
-      next->before_command = [&](const Command&, Batch& batch) {
-        seen.push_back(read_first(*next->database()->db, batch, 0));
-      };
-      return Result<void>();
+/// A write fails between two commands, right before the second one reads.
+struct Interrupted {
+  Interrupted() {
+    base::Renewal::current() = nullptr;
+    state.machine->before_command = [this](const Command& command, Batch& batch) {
+      if (command.id.index == Index{1}) return fail_a_flush(state);
+      CHECK_THROWS(read_first(*state.machine->database()->db, batch, 0));
+      seen.emplace_back("interrupted");
     };
-    state.apply({plain("first"), plain("second")});
-    CHECK(seen == std::vector<std::string>{"interrupted", "first"});
-    CHECK(must(state.machine->applied_index()) == Index{2});
   }
-  SECTION("and not at all without a factory") {
-    CHECK_THROWS_WITH(state.apply({plain("first"), plain("second")}),
-                      Catch::Contains("nothing is lost"));
-    CHECK(seen == std::vector<std::string>{"interrupted"});
-    CHECK(must(state.machine->applied_index()) == Index{1});
-  }
+
+  base::Renewal renewal;
+  base::Renewal* offered = base::Renewal::current() = &renewal;  // only to the first object
+  LoneDatabase state{RocksDbOptions{}};
+  std::vector<std::string> seen;
+};
+
+TEST_CASE_METHOD(Interrupted, "A command that a failed write interrupts starts on a new object") {
+  if (!rocks::kGuardsEveryRead) return;
+  std::optional<IndexedRows> next;
+  *renewal.renew = [&] {
+    renewal.holder = nullptr;
+    base::Renewal::current() = &renewal;
+    next.emplace(StateMachineHome{state.root.path()});
+    base::Renewal::current() = nullptr;
+    next->before_command = [&](const Command&, Batch& batch) {
+      seen.push_back(read_first(*next->database()->db, batch, 0));
+    };
+    return Result<void>();
+  };
+
+  state.apply({plain("first"), plain("second")});
+
+  CHECK(seen == std::vector<std::string>{"interrupted", "first"});
+  CHECK(must(state.machine->applied_index()) == Index{2});
+}
+
+TEST_CASE_METHOD(Interrupted, "Without a factory, an interrupted command does not start again") {
+  if (!rocks::kGuardsEveryRead) return;
+
+  CHECK_THROWS_WITH(state.apply({plain("first"), plain("second")}),
+                    Catch::Contains("nothing is lost"));
+
+  CHECK(seen == std::vector<std::string>{"interrupted"});
+  CHECK(must(state.machine->applied_index()) == Index{1});
 }
 
 TEST_CASE("A command's read waits for a descriptor, so the command runs once") {

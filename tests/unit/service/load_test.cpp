@@ -146,7 +146,7 @@ TEST_CASE("The answer to a request may block, but a state machine may not") {
 
   CHECK_THAT(std::string(reply->view()),
              Catch::Contains("blocking call on the thread raftkit-apply"));
-  const auto in_handler = outcome_of<Result<Index>>([&](auto done) {
+  const auto in_handler = outcome_of<Result<Index>>([&](const auto& done) {
     service.node()->async_read_index(
         [&service, done](error_code, Index) mutable { done(service.read_index()); });
   });

@@ -57,17 +57,24 @@ bool accepts(Mode mode, const std::string& name) {
   return accepts(options, name);
 }
 
-TEST_CASE("Each feature works in the modes that the manual names") {
-  const Mode mode = GENERATE(Mode::member, Mode::host, Mode::placed);
+/// Returns whether the call or the option works.
+bool works(Service& own, Mode mode, const std::string& name) {
   const TemporaryDirectory root;
-  deployed::Deployment deployment(mode);
-  Service& own = deployment.caller();
   const std::map<std::string, std::function<error_code()>> calls = {
       {"start_replica", [&] { return error_of(own.start_replica(GroupId{8}, {{own.self()}})); }},
       {"drain", [&] { return error_of(own.drain(NodeId{7}, {own.self()})); }},
       {"locate", [&] { return error_of(own.locate()); }},
       {"add_groups", [&] { return error_of(own.add_groups({GroupId{9}})); }},
       {"backup_cluster", [&] { return error_of(own.backup_cluster(root / "saved")); }}};
+  if (!calls.contains(name)) return accepts(mode, name);
+  const error_code failed = calls.at(name)();
+  CHECK((!failed || failed == Errc::not_supported));
+  return !failed;
+}
+
+TEST_CASE("Each feature works in the modes that the manual names") {
+  const Mode mode = GENERATE(Mode::member, Mode::host, Mode::placed);
+  deployed::Deployment deployment(mode);
   const auto rows = find_rows("docs/reference/stability.md",
                               R"(\| `([-\w]+)` \| (yes|no) \| (yes|no) \| (yes|no) \|)");
   REQUIRE(rows.size() == 11);
@@ -75,12 +82,8 @@ TEST_CASE("Each feature works in the modes that the manual names") {
   for (const Row& row : rows) {
     const std::string& name = row.at(0);
     CAPTURE(mode, name);
-    const bool works = row.at(1 + std::to_underlying(mode)) == "yes";
-    if (calls.contains(name)) {
-      CHECK(calls.at(name)() == (works ? error_code() : error_code(Errc::not_supported)));
-    } else {
-      CHECK(accepts(mode, name) == works);
-    }
+    CHECK(works(deployment.caller(), mode, name) ==
+          (row.at(1 + std::to_underlying(mode)) == "yes"));
   }
 }
 

@@ -342,7 +342,7 @@ void SimReturns::renew_sessions(SimReplica& leader,
   const auto answer_of = [](error_code failed, const ProposeResult& proposed) {
     return failed ? Result<SessionAnswer>(failed) : decode_session_answer(proposed.result);
   };
-  const std::vector<SessionId> earlier = *sessions;
+  const auto earlier = auto(*sessions);
   for (int each = 0; each < new_clients; ++each) {
     leader.propose(leader.encode(OpenSession{world_.settings.session}),
                    [sessions, answer_of](error_code failed, const ProposeResult& proposed) {
