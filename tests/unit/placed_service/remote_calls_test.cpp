@@ -5,8 +5,11 @@
 
 namespace raftkit::test::deployed {
 
+/// On a busy machine, a host that copies this much data must not look silent.
+constexpr int kPatientTimeout = 5'000;
+
 TEST_CASE("An answer that no message can hold ends its call, and holds up no other") {
-  Deployment deployment(Mode::placed_elsewhere);
+  Deployment deployment(Mode::placed_elsewhere, true, kPatientTimeout);
   const Service& caller = deployment.caller();
 
   const auto command = caller.propose(Bytes::copy_of("huge"));
@@ -22,7 +25,7 @@ TEST_CASE("An answer that no message can hold ends its call, and holds up no oth
 TEST_CASE("Answers that exceed the queue wait for room, and no query runs twice") {
   constexpr int queries = 24;
   std::atomic<int> answered = 0;
-  Deployment deployment(Mode::placed_elsewhere);
+  Deployment deployment(Mode::placed_elsewhere, true, kPatientTimeout);
 
   for (int each = 0; each < queries; ++each) {
     deployment.caller().query(Bytes::copy_of(std::to_string(8 * kMebibyte)),
@@ -40,7 +43,7 @@ TEST_CASE("Commands without sessions that exceed the queue leave no caller in do
   std::atomic<int> applied = 0;
   std::atomic<int> ended = 0;
   std::atomic<int> unknown = 0;
-  Deployment deployment(Mode::placed_elsewhere, false);
+  Deployment deployment(Mode::placed_elsewhere, false, kPatientTimeout);
   const Bytes command = Probed::filler(kMebibyte);
 
   for (int each = 0; each < commands; ++each) {

@@ -57,8 +57,9 @@ enum class Mode : std::uint8_t { member, host, placed, placed_elsewhere };
 /// Service 0 has the only replica of group 0.
 class Deployment {
  public:
-  explicit Deployment(Mode mode, bool has_sessions = true)
-      : caller_(mode == Mode::placed_elsewhere ? 1 : 0) {
+  /// The election timeout is that of two hosts, which repeat their calls if one of them is silent.
+  explicit Deployment(Mode mode, bool has_sessions = true, int timeout_milliseconds = 2'000)
+      : caller_(mode == Mode::placed_elsewhere ? 1 : 0), timeout_(timeout_milliseconds) {
     services.machine = [this, has_sessions](const auto&) {
       std::unique_ptr<StateMachine> machine = std::make_unique<Probed>(probes);
       return has_sessions ? with_sessions(std::move(machine)) : std::move(machine);
@@ -83,8 +84,7 @@ class Deployment {
  private:
   void start_host(std::size_t number, bool is_placed) {
     HostLaunchOptions options = services.host(number);
-    // A large message must not look like a silent host.
-    if (caller_ > 0) options.member.election_timeout = config::Milliseconds(1'000);
+    if (caller_ > 0) options.member.election_timeout = timeout_;
     if (number == caller_) options.metrics = metrics.make_sink("test");
     if (is_placed) options.placement = {.groups = 1, .replicas = 1};
     Service& host = services.start(number, options);
@@ -95,6 +95,7 @@ class Deployment {
   }
 
   std::size_t caller_;
+  config::Milliseconds timeout_;
 };
 
 }  // namespace raftkit::test::deployed
