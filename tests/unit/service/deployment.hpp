@@ -58,7 +58,7 @@ enum class Mode : std::uint8_t { member, host, placed, placed_elsewhere };
 class Deployment {
  public:
   /// The election timeout is that of two hosts, which repeat their calls if one of them is silent.
-  explicit Deployment(Mode mode, bool has_sessions = true, int timeout_milliseconds = 2'000)
+  explicit Deployment(Mode mode, bool has_sessions = true, int timeout_milliseconds = 1'000)
       : caller_(mode == Mode::placed_elsewhere ? 1 : 0), timeout_(timeout_milliseconds) {
     services.machine = [this, has_sessions](const auto&) {
       std::unique_ptr<StateMachine> machine = std::make_unique<Probed>(probes);
