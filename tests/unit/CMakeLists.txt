@@ -104,6 +104,7 @@ raftkit_busy_tests(unit/testing unit/simulator)
 raftkit_waiting_tests(unit/backup unit/guards unit/host unit/launch_host unit/launch_witness unit/node_state unit/runtime
                       unit/placed_founding unit/placed_service unit/service unit/transport unit/witness)
 set_tests_properties(unit/storage PROPERTIES COST 900)  # not last: it takes long
+set_tests_properties(unit/service PROPERTIES COST 900 TIMEOUT 1200)  # Each of its lone founders listens for two seconds.
 
 if(NOT RAFTKIT_BUILD_EXAMPLES)
   return()
