@@ -363,7 +363,7 @@ struct NodeStatus {
   bool history_contested = false;
   /// The term of the last entry in the log.
   Term last_term = {};
-  /// This node cannot catch up, because its disk has no room for the leader's snapshot.
+  /// This node cannot catch up, because it lacks the disk space for the leader's snapshot.
   bool lacks_room_for_snapshot = false;
 };
 
