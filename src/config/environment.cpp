@@ -4,7 +4,7 @@
 
 #include "base/text/text.hpp"
 #include "config/assign.hpp"
-#include "config/guards.hpp"
+#include "config/ignored_guard.hpp"
 #include "config/unknown_name.hpp"
 
 namespace raftkit::config {
@@ -101,14 +101,18 @@ Result<void> apply_environment(const OptionTable& table,
   for (const auto& [variable, value] : environment) {
     const bool is_ours = variable.starts_with(table.program().environment_prefix);
     if (!is_ours || recognized.contains(variable)) continue;
-    Notice notice = unrecognized(table, variable);
-    const auto meant = look_up(table, flag_name(variable, table.program().environment_prefix));
-    const OptionRow* const row = meant.nearest ? table.find(*meant.nearest) : nullptr;
-    if (row != nullptr && is_security_setting(*row) && !value.empty())
-      return Error(Errc::invalid_option, notice.text + std::string(kNeverIgnored));
-    run.notices.push_back(std::move(notice));
+    run.notices.push_back(unrecognized(table, variable));
+    auto harmless =
+        check_ignored(table, setting_of(table, variable, value), run.notices.back().text, false);
+    if (!harmless) return harmless;
   }
   return {};
+}
+
+IgnoredSetting setting_of(const OptionTable& table,
+                          const std::string& variable,
+                          const std::string& value) {
+  return {flag_name(variable, table.program().environment_prefix), value};
 }
 
 }  // namespace raftkit::config

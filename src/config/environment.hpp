@@ -4,6 +4,7 @@
 #include "raftkit/config_parse.hpp"
 
 #include "config/flags.hpp"
+#include "config/ignored_guard.hpp"
 
 namespace raftkit::config {
 
@@ -13,5 +14,10 @@ namespace raftkit::config {
                                              const Environment& environment,
                                              const Flags& flags,
                                              Run& run);
+
+/// `variable` begins with the program's prefix.
+[[nodiscard]] IgnoredSetting setting_of(const OptionTable& table,
+                                        const std::string& variable,
+                                        const std::string& value);
 
 }  // namespace raftkit::config

@@ -1,4 +1,4 @@
-// A security setting is in force, or the start is refused.
+// A check of callers is in force, or the start is refused.
 #pragma once
 
 #include <span>
@@ -11,13 +11,6 @@ namespace raftkit::config {
 
 /// The heading of the options that guard a port.
 inline constexpr std::string_view kSecurityGroup = "Security";
-/// Follows the text about an unknown name that resembles one of them.
-inline constexpr std::string_view kNeverIgnored =
-    ": a security setting is never ignored, so correct or remove it";
-
-[[nodiscard]] inline bool is_security_setting(const OptionRow& row) {
-  return row.is_guarded && row.option.group == kSecurityGroup;
-}
 
 /// Refuses a URL that would bypass `guard`, an option that asks callers for a certificate. A URL
 /// without TLS is allowed only on this machine, and beside one with TLS. Errors: invalid_option.

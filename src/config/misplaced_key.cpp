@@ -1,11 +1,9 @@
 #include "config/misplaced_key.hpp"
 
 #include <algorithm>
-#include <array>
 #include <vector>
 
 #include "base/text/text.hpp"
-#include "config/guards.hpp"
 #include "config/nearest_name.hpp"
 #include "config/unknown_name.hpp"
 
@@ -66,18 +64,6 @@ std::optional<std::string> advise_on_spelling(const OptionTable& table, std::str
       row == nullptr || (given.section.empty() && row->option.file_key == *flag);
   return "did you mean " + *flag + "?" +
          (is_in_place ? "" : " Then " + where_to_write(row->option));
-}
-
-bool resembles_security_setting(const OptionTable& table, std::string_view key) {
-  const KeyPlace given = place_of_key(key);
-  const bool is_other_option = look_up(table, given.name).is_etcds;
-  return std::ranges::any_of(table.rows(), [&](const OptionRow& row) {
-    if (!is_security_setting(row)) return false;
-    const KeyPlace place = place_of_key(row.option.file_key);
-    const std::array names = {row.option.name, place.section.empty() ? place.name : place.section};
-    return (!place.section.empty() && given.section == place.section) || given.name == place.name ||
-           given.name == row.option.name || (!is_other_option && nearest_name(given.name, names));
-  });
 }
 
 }  // namespace raftkit::config

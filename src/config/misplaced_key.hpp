@@ -18,7 +18,4 @@ namespace raftkit::config {
 [[nodiscard]] std::optional<std::string> advise_on_spelling(const OptionTable& table,
                                                             std::string_view key);
 
-/// Returns whether an unknown key looks like a security setting in a wrong place or with a typo.
-[[nodiscard]] bool resembles_security_setting(const OptionTable& table, std::string_view key);
-
 }  // namespace raftkit::config

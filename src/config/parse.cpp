@@ -7,7 +7,6 @@
 #include "config/assign.hpp"
 #include "config/environment.hpp"
 #include "config/flags.hpp"
-#include "config/guards.hpp"
 #include "config/limits.hpp"
 #include "config/yaml.hpp"
 
@@ -36,20 +35,20 @@ Notice file_is_used(const std::string& path, const Flags& flags) {
   return notice;
 }
 
-/// Resets all options, and returns the security settings that flags and variables had changed.
-std::vector<std::pair<const OptionRow*, std::string>> take_security_settings(
-    const OptionTable& table, const Environment& environment) {
-  std::vector<std::pair<const OptionRow*, std::string>> taken;
+/// Resets all options, and returns the flags and variables that the file replaces, by their names.
+std::vector<std::pair<std::string, IgnoredSetting>> take_settings(const OptionTable& table,
+                                                                  const Flags& flags,
+                                                                  const Environment& environment) {
+  std::vector<std::pair<std::string, IgnoredSetting>> taken;
   for (const OptionRow& row : table.rows()) {
-    std::string given = row.value->text();
+    const std::string& name = row.option.name;
+    if (flags.given.contains(name))
+      taken.emplace_back("--" + name, IgnoredSetting{name, row.value->text()});
     row.value->reset();
-    if (!is_security_setting(row)) continue;
-    const std::string preset = row.value->text();
-    const auto variable = environment.find(table.environment_variable(row.option.name));
-    if (given == preset && variable != environment.end() && !variable->second.empty())
-      given = assign(row, variable->second) ? row.value->text() : variable->second;
-    row.value->reset();
-    if (given != preset) taken.emplace_back(&row, std::move(given));
+  }
+  for (const auto& [variable, value] : environment) {
+    if (variable.starts_with(table.program().environment_prefix))
+      taken.emplace_back(variable, setting_of(table, variable, value));
   }
   return taken;
 }
@@ -59,7 +58,7 @@ Result<void> load_file(const OptionTable& table,
                        const Flags& flags,
                        const Environment& environment,
                        Run& run) {
-  const auto asked = take_security_settings(table, environment);
+  const auto asked = take_settings(table, flags, environment);
   const bool is_flag = flags.given.contains(std::string(kConfigFileOption));
   run.sources[std::string(kConfigFileOption)] =
       is_flag ? ValueSource::flag : ValueSource::environment;
@@ -69,14 +68,10 @@ Result<void> load_file(const OptionTable& table,
         Errc::invalid_option,
         "--" + std::string(kConfigFileOption) + "=" + path + ": " + assigned.error().message());
   if (auto applied = apply_file(table, path, run); !applied) return applied;
-  for (const auto& [row, text] : asked) {
-    const std::string& name = row->option.name;
-    if (text == row->value->text()) continue;
-    return Error(Errc::invalid_option,
-                 (flags.given.contains(name) ? "--" + name : table.environment_variable(name)) +
-                     " would be ignored, because the configuration file " + quoted(path) +
-                     " replaces all flags and variables: set " + row->option.file_key +
-                     " in the file, or remove this setting");
+  for (const auto& [name, setting] : asked) {
+    const std::string text = name + " has no effect, because the configuration file " +
+                             quoted(path) + " replaces all flags and variables";
+    if (auto harmless = check_ignored(table, setting, text, true); !harmless) return harmless;
   }
   return {};
 }

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <ranges>
 #include <system_error>
+#include <utility>
 #include <yaml-cpp/yaml.h>
 
 #include "base/small_file.hpp"
@@ -12,7 +14,7 @@
 #include "config/assign.hpp"
 #include "config/encoding.hpp"
 #include "config/go_values.hpp"
-#include "config/guards.hpp"
+#include "config/ignored_guard.hpp"
 #include "config/misplaced_key.hpp"
 #include "config/unknown_name.hpp"
 #include "config/yaml_scalar.hpp"
@@ -108,6 +110,8 @@ struct Entry {
   std::string key;
   YAML::Node node;
   YAML::Mark place;  // of the key
+  /// Of a key that "<<" has merged: the later entries before this one may override it.
+  std::size_t end_of_map = 0;
 };
 
 /// The keys that etcd nests, although the option's own key is the name of its flag.
@@ -139,18 +143,31 @@ void collect(const OptionTable& table,
              const std::string& prefix,
              std::vector<Entry>& entries,
              int& maps) {
+  if (!map.IsMap()) throw YAML::Exception(map.Mark(), "\"<<\" can merge only maps");
   if (++maps > 100)
     throw YAML::Exception(map.Mark(),
                           "a map merges itself, or more than 100 maps are merged: remove a \"<<\"");
+  std::vector<std::size_t> merged;
   for (const auto& pair : map) {
     const std::string key = prefix + lower_case(pair.first.IsScalar() ? pair.first.Scalar() : "?");
-    const bool is_merged = key == prefix + "<<" && pair.second.IsMap();
-    if (is_merged || (pair.second.IsMap() && has_nested_keys(table, key))) {
-      collect(table, pair.second, is_merged ? prefix : key + '.', entries, maps);
+    if (key == prefix + "<<" && (pair.second.IsMap() || pair.second.IsSequence())) {
+      const std::size_t first = entries.size();
+      // Of a list of maps, the first one counts most.
+      for (std::size_t left = pair.second.IsMap() ? 1 : pair.second.size(); left > 0; --left)
+        collect(table,
+                pair.second.IsMap() ? pair.second : pair.second[left - 1],
+                prefix,
+                entries,
+                maps);
+      merged.append_range(std::views::iota(first, entries.size()));
+    } else if (pair.second.IsMap() && has_nested_keys(table, key)) {
+      collect(table, pair.second, key + '.', entries, maps);
     } else {
       entries.push_back({key, pair.second, pair.first.Mark()});
     }
   }
+  for (const std::size_t each : merged)
+    entries[each].end_of_map = entries.size();
 }
 
 // "name:a" is a key for yaml-cpp, and a mistake for etcd.
@@ -175,6 +192,8 @@ Notice unrecognized(const OptionTable& table, const std::string& path, const Ent
   auto advice = advise_on_place(table, entry.key);
   if (!advice && look_up(table, entry.key).is_etcds)
     advice = table.program().name + " does not support this etcd option";
+  if (const auto flag = advice ? std::nullopt : guard_meant_by(table, {entry.key, {}, true}))
+    advice = advise_on_place(table, *flag);
   if (!advice) advice = advise_on_spelling(table, entry.key);
   if (advice) text += " (" + *advice + ")";
   return {LogLevel::warn, "config_file_key_unrecognized", std::move(text), {{"file", path}}};
@@ -205,57 +224,80 @@ Result<void> apply_entry(const OptionRow& row, const Entry& entry, Run& run) {
   return {};
 }
 
-/// Returns whether an ignored key asks for a security setting, or a key in the map below it does.
-bool has_security_setting(const OptionTable& table,
-                          const std::string& key,
-                          const YAML::Node& node,
-                          int levels = 2) {
-  const bool asks =
-      node.IsScalar() ? !node.Scalar().empty() && node.Scalar() != "false" : node.size() > 0;
-  if (asks && resembles_security_setting(table, key)) return true;
-  return levels > 0 && node.IsMap() && std::any_of(node.begin(), node.end(), [&](const auto& pair) {
-           return pair.first.IsScalar() &&
-                  has_security_setting(
-                      table, lower_case(pair.first.Scalar()), pair.second, levels - 1);
-         });
+std::string plain_text(const YAML::Node& node) {
+  if (node.IsScalar()) return resolve(node).text;
+  std::vector<std::string> items;
+  for (std::size_t each = 0; node.IsSequence() && each < node.size(); ++each)
+    items.push_back(node[each].IsScalar() ? node[each].Scalar() : "?");
+  return join(items);
 }
+
+/// Judges the keys of a file that have no effect, when all others have had theirs.
+struct IgnoredKeys {
+  const OptionTable& table;
+  std::vector<YAML::Node> used = {};  // the values of the keys that count
+
+  /// Also looks two levels into a map. A key outside the ports' sections may only define an anchor,
+  /// whose value then has its effect elsewhere.
+  [[nodiscard]] Result<void> check(const Entry& entry,
+                                   const std::string& text,
+                                   int levels = 2) const {
+    const auto is_same = [&entry](const YAML::Node& each) { return each.is(entry.node); };
+    const bool is_alias = entry.node.Mark().pos < entry.place.pos;
+    if (!is_alias && !entry.key.contains("transport-security") &&
+        std::ranges::any_of(used, is_same))
+      return {};
+    if (!entry.node.IsMap())
+      return check_ignored(table, {entry.key, plain_text(entry.node), true}, text, true);
+    for (const auto& pair : entry.node) {
+      if (levels == 0 || !pair.first.IsScalar()) continue;
+      const Entry inner{
+          entry.key + '.' + lower_case(pair.first.Scalar()), pair.second, entry.place};
+      if (auto harmless = check(inner, text, levels - 1); !harmless) return harmless;
+    }
+    return {};
+  }
+};
 
 Result<void> apply_entries(const OptionTable& table,
                            const std::string& path,
                            const std::vector<Entry>& entries,
                            Run& run) {
+  std::vector<const Entry*> applied;
   for (const OptionRow& row : table.rows()) {
     const auto last = std::find_if(entries.rbegin(), entries.rend(), [&](const Entry& entry) {
       return is_key_of(row, entry.key);
     });
     if (last == entries.rend()) continue;
-    if (auto applied = apply_entry(row, *last, run); !applied) return applied;
+    if (auto done = apply_entry(row, *last, run); !done) return done;
+    applied.push_back(&*last);
   }
+  IgnoredKeys ignored{table};
+  for (const Entry* each : applied)
+    ignored.used.push_back(each->node);
   for (const Entry& entry : entries) {
-    const bool is_known =
-        std::any_of(table.rows().begin(), table.rows().end(), [&](const OptionRow& row) {
-          return is_key_of(row, entry.key);
-        });
-    if (is_known) continue;
-    Notice notice = unrecognized(table, path, entry);
-    if (has_security_setting(table, entry.key, entry.node))
-      return Error(Errc::invalid_option, notice.text + std::string(kNeverIgnored));
-    run.notices.push_back(std::move(notice));
+    const bool is_known = std::ranges::any_of(
+        table.rows(), [&](const OptionRow& row) { return is_key_of(row, entry.key); });
+    const auto counts = [&](const Entry* each) {
+      return each == &entry ||
+             (each->key == entry.key && std::cmp_less(each - entries.data(), entry.end_of_map));
+    };
+    if (std::ranges::any_of(applied, counts)) continue;
+    if (!is_known) run.notices.push_back(unrecognized(table, path, entry));
+    const std::string text = is_known ? "line " + std::to_string(entry.place.line + 1) + ": " +
+                                            entry.key +
+                                            " has no effect, because the key is repeated below"
+                                      : run.notices.back().text;
+    if (auto harmless = ignored.check(entry, text); !harmless) return harmless;
   }
   return {};
 }
 
-Result<void> apply_text(const OptionTable& table,
-                        const std::string& path,
-                        const std::string& text,
-                        Run& run) try {
-  const std::vector<YAML::Node> documents = YAML::LoadAll(text);
-  for (std::size_t later = 1; later < documents.size(); ++later) {
-    if (has_security_setting(table, "---", documents[later]))
-      return Error(Errc::invalid_option,
-                   "only the part before a second --- line is read" + std::string(kNeverIgnored));
-  }
-  const YAML::Node document = documents.empty() ? YAML::Node() : documents.front();
+Result<void> apply_document(const OptionTable& table,
+                            const std::string& path,
+                            const std::string& text,
+                            const YAML::Node& document,
+                            Run& run) {
   if (auto checked = check_quotes(text, document); !checked) return checked;
   if (!document.IsDefined() || document.IsNull()) {
     run.notices.push_back({LogLevel::warn,
@@ -274,6 +316,24 @@ Result<void> apply_text(const OptionTable& table,
   collect(table, document, "", entries, maps);
   if (auto checked = check_colons(text, entries); !checked) return checked;
   return apply_entries(table, path, entries, run);
+}
+
+Result<void> apply_text(const OptionTable& table,
+                        const std::string& path,
+                        const std::string& text,
+                        Run& run) try {
+  const std::vector<YAML::Node> documents = YAML::LoadAll(text);
+  auto done =
+      apply_document(table, path, text, documents.empty() ? YAML::Node() : documents.front(), run);
+  for (std::size_t later = 1; done && later < documents.size(); ++later) {
+    if (documents[later].IsNull()) continue;
+    run.notices.push_back({LogLevel::warn,
+                           "config_file_key_unrecognized",
+                           "only the part before a second --- line is read",
+                           {{"file", path}}});
+    done = IgnoredKeys{table}.check({"---", documents[later], {}}, run.notices.back().text);
+  }
+  return done;
 } catch (const YAML::Exception& exception) {
   return Error(Errc::invalid_option, explain(text, exception.mark, exception.msg));
 }

@@ -110,6 +110,8 @@ TEST_CASE("Of repeated keys the last counts, and of documents the first", "[conf
   run(server, "name: 5\nname: b\n---\nname: c\n");
 
   CHECK(server.name == "b");
+  run(server, "<<: [{name: first}, {name: second}]\n");
+  CHECK(server.name == "first");
 }
 
 TEST_CASE("An unknown key is a warning that names the nearest", "[config]") {

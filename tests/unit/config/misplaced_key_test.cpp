@@ -60,25 +60,66 @@ TEST_CASE("A misspelt key is shown a key that works where it stands, or the plac
   CHECK(advice_on("quite-another-thing: a") == "none");
 }
 
-TEST_CASE("A security setting that would be ignored is refused, and no other one", "[config]") {
-  const auto refused = Catch::StartsWith("refused");
-  for (const char* text : {"client-cert-auth: true",
-                           "peer-transport-security:\n  ca-file: a",
-                           "tls:\n  client-cert-auth: true",
-                           "name: a\n---\npeer-transport-security:\n  auto-tls: true"})
-    CHECK_THAT(said_about(text), refused && Catch::Contains("never ignored"));
-  for (const char* text :
-       {"client-cert-auth: false", "trusted-ca-file:", "nmae: a", "a: b\n---\nc: d"})
-    CHECK_THAT(said_about(text), !refused);
+TEST_CASE("A key without effect stops the start if its check is not in force", "[config]") {
+  const std::string clients = "client-transport-security:\n  trusted-ca-file: a\n";
+  const std::string peers = "peer-transport-security:\n  trusted-ca-file: a\n";
+  for (const std::string& text :
+       {std::string("client-cert-auth: true"),
+        std::string("peer-transport-security:\n  ca-file: a"),
+        std::string("tls:\n  client-cert-auth: yes"),
+        std::string("client-transport-securty: {trusted-ca-fiel: a}"),
+        "name: a\n---\n" + peers,
+        peers + "trusted-ca-file: a",
+        clients + "peer-client-cert-auth: true",
+        clients + "  trusted-ca-file:",
+        clients + "  trusted-ca-file: b",
+        clients + "  ca-file: b",
+        peers + "client-trusted-ca-file: a",
+        std::string("client-transport-security: {ca: a}"),
+        std::string("peer-transport-security: {trusted-ca-file: &ca a}\ntrusted-ca-file: *ca"),
+        std::string("x: &tls {trusted-ca-file: a}\nclient-transport-security: {<<: *tls}\n"
+                    "client-transport-security: {trusted-ca-file: ''}"),
+        clients + "  crl: a",
+        clients + "  allowed-cn: [a]",
+        peers + "  allowed_cns: [a]",
+        peers + "  allowed-cn: [a]\n  allowed-cn: [a, b]",
+        clients + "common: &unused {trusted-ca-file: b}"})
+    CHECK_THAT(said_about(text), Catch::StartsWith("refused") && Catch::Contains("never ignored"));
+  for (const std::string& text :
+       {std::string("client-cert-auth: False"),
+        std::string("trusted-ca-file:"),
+        std::string("auto-tls: true\ndiscovery-cacert: a"),
+        std::string("a: b\n---\nc: d"),
+        std::string("x: &tls {trusted-ca-file: a}\npeer-transport-security: *tls"),
+        clients + "client-cert-auth: true",
+        clients + "  ca-file: a\n  cipher-suites: [a]",
+        clients + "  trusted-ca-file: a",
+        "client-transport-security: {trusted-ca-file: ''}\n" + clients,
+        clients + "peer-transport-security: {<<: [{trusted-ca-file: a}], trusted-ca-file: b}",
+        peers + "  peer-client-cert-auth: true",
+        peers + "  allowed-cn: [a b]\n  cert-allowed-cn: a b",
+        peers + "  allowed-cn: [a]\npeer-cert-allowed-cn: a, b"})
+    CHECK_THAT(said_about(text), !Catch::StartsWith("refused"));
+  CHECK(advice_on("peer-transport-security:\n  ca-file: a") ==
+        "write trusted-ca-file below peer-transport-security");
+}
 
-  const Environment off = {{"ETCD_PEER_AUTO_TLS", "false"}};
-  CHECK_THAT(said_about("name: a", {"--peer-auto-tls"}, off),
-             refused && Catch::Contains("--peer-auto-tls"));
-  CHECK_THAT(said_about("name: a", {"--name=b"}, off), !refused);
-  CHECK_THAT(said_about("peer-transport-security: {auto-tls: true}", {"--peer-auto-tls"}),
-             !refused);
-  CHECK(stop_of({}, {{"ETCD_PEER_AUTO_TSL", "true"}}));
-  CHECK_FALSE(stop_of({}, {{"ETCD_NMAE", "a"}}));
+TEST_CASE("So does a flag or a variable without effect", "[config]") {
+  const auto refused = Catch::StartsWith("refused");
+  const std::string peers = "peer-transport-security: {trusted-ca-file: a}";
+  CHECK_THAT(said_about("name: a", {"--peer-client-cert-auth"}),
+             refused && Catch::Contains("--peer-client-cert-auth"));
+  CHECK_THAT(said_about(peers, {}, {{"ETCD_CA_FILE", "a"}}), refused);
+  CHECK_THAT(
+      said_about(peers, {"--peer-client-cert-auth", "--name=b"}, {{"ETCD_PEER_CA_FILE", "a"}}),
+      !refused);
+
+  CHECK_THAT(stop_of({}, {{"ETCD_PEER_CA_FILE", "a"}}).value().reason,
+             Catch::Contains("set ETCD_PEER_TRUSTED_CA_FILE"));
+  CHECK(stop_of({}, {{"ETCD_PEER_CLIENT_CERT_AUHT", "true"}}));
+  CHECK_FALSE(stop_of({}, {{"ETCD_PEER_CA_FILE", "a"}, {"ETCD_PEER_TRUSTED_CA_FILE", "a"}}));
+  // This program has no client port.
+  CHECK_FALSE(stop_of({}, {{"ETCD_NMAE", "a"}, {"ETCD_TRUSTED_CA_FILE", "a"}}));
 }
 
 TEST_CASE("Peer TLS needs a CA of its own, or names", "[config]") {
