@@ -46,9 +46,9 @@ class ExpirySink {
   virtual void set_expiry(CertificateRole role, std::chrono::sys_seconds not_after) = 0;
 };
 
-/// The TLS settings of one endpoint. All files are PEM, but a CRL may also be DER. Files are
-/// reloaded when they change. If the new files are unusable, the previous ones stay in use and the
-/// reload is retried.
+/// The TLS settings of one endpoint. All files are PEM, but a CRL may also be DER. The key pairs,
+/// the CA bundle and the CRLs are each reloaded when their files change, and together if they share
+/// a file. If new files are unusable, the previous ones stay in use and the reload is retried.
 struct TlsOptions {
   /// The certificate, followed by its intermediate CA certificates.
   std::string cert_file;
@@ -88,6 +88,9 @@ struct TlsOptions {
 
   /// Receives the expiry dates of the certificates. It may be null.
   std::shared_ptr<ExpirySink> expiry_sink;
+  /// Keeps the CA bundle at a reload if the new one would no longer trust this side's certificate.
+  /// raftkit sets it for the peer port, where all members are likely to get the same bundle.
+  bool must_trust_itself = false;
 
   friend bool operator==(const TlsOptions&, const TlsOptions&) = default;
 };

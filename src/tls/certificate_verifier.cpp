@@ -54,7 +54,7 @@ bool append_ca_of_same_name(X509_STORE_CTX* store) {
 }  // namespace
 
 bool Rules::revoke(X509& certificate) const {
-  return std::ranges::any_of(crls, [&](const CrlPtr& crl) {
+  return std::ranges::any_of(*crls, [&](const CrlPtr& crl) {
     X509_REVOKED* entry = nullptr;
     return X509_CRL_get0_by_cert(crl.get(), &entry, &certificate) == 1;
   });
@@ -67,6 +67,24 @@ bool is_issued_by(X509& certificate, const X509& issuer) {
   const bool is_signed = X509_verify(&certificate, X509_get0_pubkey(&issuer)) == 1;
   ERR_pop_to_mark();
   return is_signed;
+}
+
+bool is_anchored_in(const Certificates& chain, const Certificates& bundle, Dates dates) {
+  X509* current = chain.front().get();
+  for (std::size_t step = 0; step < chain.size(); ++step) {
+    const auto issues = [&current](const CertificatePtr& ca) {
+      return is_issued_by(*current, *ca);
+    };
+    const auto anchors = [&](const CertificatePtr& ca) {
+      return (dates == Dates::ignored || !has_expired(*ca)) &&
+             (X509_cmp(current, ca.get()) == 0 || issues(ca));
+    };
+    if (std::ranges::any_of(bundle, anchors)) return true;
+    const auto issuer = std::find_if(std::next(chain.begin()), chain.end(), issues);
+    if (issuer == chain.end()) return false;
+    current = issuer->get();
+  }
+  return false;
 }
 
 bool CertificateVerifier::check_issuer(X509& certificate,

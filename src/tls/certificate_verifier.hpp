@@ -1,6 +1,7 @@
 // The verifier of the other side's certificate chain: OpenSSL's checks, adjusted to match etcd's.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,7 +15,9 @@ namespace raftkit::tls {
 struct Rules {
   std::vector<std::string> allowed_cns;
   std::vector<std::string> allowed_hostnames;
-  std::vector<CrlPtr> crls;
+  std::shared_ptr<const Crls> crls = std::make_shared<const Crls>();
+  /// It is empty if the system's CAs count.
+  std::shared_ptr<const Certificates> trusted = std::make_shared<const Certificates>();
 
   /// It compares the issuer and the serial number, however old a CRL is.
   [[nodiscard]] bool revoke(X509& certificate) const;
@@ -23,6 +26,13 @@ struct Rules {
 /// Compares the issuer name and verifies the signature. Key identifiers are ignored: many
 /// certificates have none, and a CA that was renewed with the same key may have a different one.
 [[nodiscard]] bool is_issued_by(X509& certificate, const X509& issuer);
+
+/// Says whether an expired CA of a bundle counts.
+enum class Dates : std::uint8_t { ignored, checked };
+/// Returns whether the chain's first certificate leads to the bundle through the others.
+[[nodiscard]] bool is_anchored_in(const Certificates& chain,
+                                  const Certificates& bundle,
+                                  Dates dates);
 
 /// Verifies the certificates of one connection. Owner: the connection.
 class CertificateVerifier {

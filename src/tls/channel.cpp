@@ -79,13 +79,16 @@ void Channel::post(Handler handler, const error_code& failed) {
 void Channel::async_handshake(std::function<void(Result<void>)> done) {
   shake_hands([this, done = std::move(done)](error_code failed, std::size_t) {
     if (!failed) {
-      const auto* const chain = SSL_get0_verified_chain(session_.connection());
+      const bool is_verified = SSL_get_verify_mode(session_.connection()) != SSL_VERIFY_NONE;
+      const auto* const chain =
+          is_verified ? SSL_get0_verified_chain(session_.connection()) : nullptr;
       for (int i = 0; i < sk_X509_num(chain); ++i) {
         if (X509_up_ref(sk_X509_value(chain, i)) == 1) chain_.emplace_back(sk_X509_value(chain, i));
       }
       if (newer_rules_ != nullptr) review(newer_rules_);
       if (!is_revoked_) return done({});
-      return done(Error(Errc::malformed, "its certificate has just been revoked"));
+      return done(
+          Error(Errc::malformed, "its certificate has just been revoked, or its CA removed"));
     }
     const Error error = failure_of(failed);
     if (!is_reason(failed, SSL_R_HTTP_REQUEST)) return done(error);
@@ -96,7 +99,14 @@ void Channel::async_handshake(std::function<void(Result<void>)> done) {
 /// The owner's pending operations fail, so it closes the socket as after any lost connection.
 void Channel::review(std::shared_ptr<const Rules> rules) {
   newer_rules_ = std::move(rules);
-  if (std::ranges::none_of(chain_, [&](const auto& each) { return newer_rules_->revoke(*each); }))
+  const Certificates& bundle = *newer_rules_->trusted;
+  // The CA is mostly still there, which needs no check of a signature.
+  const auto is_own_ca = [this](const auto& ca) {
+    return X509_cmp(ca.get(), chain_.back().get()) == 0;
+  };
+  if (std::ranges::none_of(chain_, [&](const auto& each) { return newer_rules_->revoke(*each); }) &&
+      (chain_.empty() || bundle.empty() || std::ranges::any_of(bundle, is_own_ca) ||
+       is_anchored_in(chain_, bundle, Dates::ignored)))
     return;
   is_revoked_ = true;
   error_code ignored;

@@ -43,8 +43,8 @@ class Channel : public std::enable_shared_from_this<Channel> {
   void unwatch() { on_watched_ = nullptr; }
   [[nodiscard]] bool has_ended() const { return has_ended_; }
   void end();
-  /// Ends the connection if `rules` revoke a certificate of the other side. Call it on the
-  /// executor, also after use_wire().
+  /// Ends the connection if `rules` revoke a certificate of the other side, or lack its CA. Call it
+  /// on the executor, also after use_wire().
   void review(std::shared_ptr<const Rules> rules);
 
   [[nodiscard]] Socket& socket() { return socket_; }

@@ -17,32 +17,42 @@ namespace raftkit::tls {
 /// Owner: the object that holds it.
 class CredentialStore {
  public:
-  CredentialStore(TlsOptions options, std::shared_ptr<LogSink> log)
-      : options_(std::move(options)), log_(std::move(log)) {}
+  CredentialStore(TlsOptions options, std::shared_ptr<LogSink> log);
 
   /// Reads the files for the first time. As in etcd, an expired certificate only causes a warning.
   /// Errors: invalid_option, naming the file or the value.
   [[nodiscard]] Result<void> open(WallTime now);
-  /// Reloads the files if they have changed or the last attempt failed, and warns about expiry. If
-  /// the new files cannot be used, the previous credentials stay in use. Call it only after open().
+  /// Reloads each part whose files have changed or could not be used, and warns about expiry. A
+  /// part that cannot be used stays as it was. Call it only after open().
   void refresh(WallTime now);
 
   /// Returns null until open() has succeeded.
   [[nodiscard]] const Credentials* current() const { return credentials_.get(); }
   /// Returns why the files cannot take the place of current().
-  [[nodiscard]] const std::optional<std::string>& failure() const { return failure_; }
+  [[nodiscard]] std::optional<std::string> failure() const;
 
  private:
-  [[nodiscard]] std::vector<FileStamp> look() const;
-  [[nodiscard]] Result<void> reload();
-  [[nodiscard]] Result<void> check_dates_of_replacements(WallTime now) const;
+  /// Parts that share a file, and so are reloaded together.
+  struct Source {
+    std::vector<Part> parts;
+    std::vector<std::string> files;
+    std::vector<FileStamp> stamps;  ///< at the last attempt
+    std::optional<std::string> failure;
+
+    /// Takes the stamps, and returns whether they have changed.
+    bool look();
+  };
+
+  [[nodiscard]] Result<void> reload(const Source& source, WallTime now);
+  [[nodiscard]] Result<void> check_dates(const Material& next, WallTime now) const;
+  [[nodiscard]] Result<void> check_own_trust(const Material& next) const;
+  void announce();
 
   TlsOptions options_;
   std::shared_ptr<LogSink> log_;
+  std::vector<Source> sources_;
   std::shared_ptr<Credentials> credentials_;
-  std::vector<FileStamp> stamps_;  ///< of the files that credentials_ came from
   ExpiryWarnings warnings_;
-  std::optional<std::string> failure_;  ///< the logged error of the last reload
 };
 
 }  // namespace raftkit::tls

@@ -9,6 +9,7 @@
 #include <openssl/x509v3.h>
 
 #include "tls/ciphers.hpp"
+#include "tls/names.hpp"
 #include "tls/pem.hpp"
 #include "tls/session.hpp"
 #include "tls/trial.hpp"
@@ -49,16 +50,6 @@ Result<void> set_protocol(SSL_CTX& context, const TlsOptions& options, const Cip
   SSL_CTX_set_session_cache_mode(&context, SSL_SESS_CACHE_OFF);
   return {};
 }
-
-using Certificates = std::vector<CertificatePtr>;
-
-/// A certificate with its intermediate CAs, and its key.
-struct KeyPair {
-  CertificateRole role;
-  std::string file;
-  Certificates chain;
-  KeyPtr key;
-};
 
 Result<KeyPair> read_pair(CertificateRole role,
                           const std::string& cert_file,
@@ -182,44 +173,71 @@ void offer_protocol(SSL_CTX& calls, const std::string& protocol) {
                           static_cast<unsigned int>(offer.size()));
 }
 
-Result<std::shared_ptr<const Rules>> read_rules(const TlsOptions& options) {
-  auto crls = options.crl_file.empty() ? std::vector<CrlPtr>() : read_crls(options.crl_file);
-  if (!crls) return crls.error();
-  return std::make_shared<const Rules>(
-      Rules{options.allowed_cns, options.allowed_hostnames, *std::move(crls)});
+template <class Content>
+Result<void> keep(Result<Content> read, std::shared_ptr<const Content>& place) {
+  if (!read) return read.error();
+  place = std::make_shared<const Content>(*std::move(read));
+  return {};
 }
 
 }  // namespace
 
-Result<std::shared_ptr<Credentials>> read_credentials(const TlsOptions& options) {
+std::vector<std::string> files_of(Part part, const TlsOptions& options) {
+  std::vector files = {options.crl_file};
+  if (part == Part::bundle) files = {options.trusted_ca_file};
+  if (part == Part::pairs)
+    files = {
+        options.cert_file, options.key_file, options.client_cert_file, options.client_key_file};
+  std::erase(files, "");
+  return files;
+}
+
+Result<void> Material::read(Part part, const TlsOptions& options) {
+  if (files_of(part, options).empty()) return {};
+  if (part == Part::pairs) return keep(read_pairs(options), pairs);
+  if (part == Part::bundle) return keep(read_certificates(options.trusted_ca_file), trusted);
+  return keep(read_crls(options.crl_file), crls);
+}
+
+Result<std::shared_ptr<Credentials>> make_credentials(const TlsOptions& options,
+                                                      const Material& material) {
   const auto ciphers = choose_ciphers(options.cipher_suites);
   if (!ciphers) return ciphers.error();
-  const auto rules = read_rules(options);
-  if (!rules) return rules.error();
-  const auto trusted =
-      options.trusted_ca_file.empty() ? Certificates() : read_certificates(options.trusted_ca_file);
-  if (!trusted) return trusted.error();
-  const auto pairs = read_pairs(options);
-  if (!pairs) return pairs.error();
-
-  auto credentials = std::make_shared<Credentials>(
-      Credentials{ssl::context(ssl::context::tls_server),
-                  ssl::context(ssl::context::tls_client),
-                  *rules,
-                  validities_of(*pairs, *trusted, options.trusted_ca_file),
-                  ciphers->weak});
+  const Certificates& trusted = *material.trusted;
+  auto credentials = std::make_shared<Credentials>(Credentials{
+      ssl::context(ssl::context::tls_server),
+      ssl::context(ssl::context::tls_client),
+      std::make_shared<const Rules>(
+          Rules{options.allowed_cns, options.allowed_hostnames, material.crls, material.trusted}),
+      material,
+      {},
+      ciphers->weak});
+  // Nobody checks the dates of a generated certificate.
+  const auto is_generated = [](const KeyPair& each) {
+    return subject_of(*each.chain.front()) == "O=" + std::string(kGeneratedOrganisation);
+  };
+  if (!options.trusts_any_server || !std::ranges::all_of(*material.pairs, is_generated))
+    credentials->validities = validities_of(*material.pairs, trusted, options.trusted_ca_file);
   SSL_CTX& port = *credentials->port.native_handle();
   SSL_CTX& calls = *credentials->calls.native_handle();
   for (SSL_CTX* const context : {&port, &calls}) {
     Session::prepare(*context);
     if (auto done = set_protocol(*context, options, *ciphers); !done) return done.error();
   }
-  if (auto done = set_pairs(port, calls, *pairs); !done) return done.error();
+  if (auto done = set_pairs(port, calls, *material.pairs); !done) return done.error();
   offer_protocol(calls, options.protocol);
   set_verification(port, calls, options);
-  set_trust(port, *trusted);
-  set_trust(calls, *trusted);
+  set_trust(port, trusted);
+  set_trust(calls, trusted);
   return credentials;
+}
+
+Result<std::shared_ptr<Credentials>> read_credentials(const TlsOptions& options) {
+  Material material;
+  for (const Part part : {Part::crls, Part::bundle, Part::pairs}) {
+    if (auto read = material.read(part, options); !read) return read.error();
+  }
+  return make_credentials(options, material);
 }
 
 }  // namespace raftkit::tls

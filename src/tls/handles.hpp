@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <vector>
 
 #include <openssl/bio.h>
 #include <openssl/evp.h>
@@ -21,5 +22,7 @@ using BioPtr = std::unique_ptr<BIO, Free<BIO_free>>;
 using CertificatePtr = std::unique_ptr<X509, Free<X509_free>>;
 using CrlPtr = std::unique_ptr<X509_CRL, Free<X509_CRL_free>>;
 using KeyPtr = std::unique_ptr<EVP_PKEY, Free<EVP_PKEY_free>>;
+using Certificates = std::vector<CertificatePtr>;
+using Crls = std::vector<CrlPtr>;
 
 }  // namespace raftkit::tls

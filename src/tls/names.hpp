@@ -22,6 +22,9 @@ namespace raftkit::tls {
 /// Returns the subject's last common name (CN), or an empty string if it has none.
 [[nodiscard]] std::string common_name_of(const X509& certificate);
 
+/// The whole subject of a certificate that with_own_certificate() has generated.
+inline constexpr std::string_view kGeneratedOrganisation = "raftkit";
+
 /// Returns the subject as text for messages, such as "CN=etcd1".
 [[nodiscard]] std::string subject_of(const X509& certificate);
 

@@ -76,7 +76,7 @@ tls::CertificatePtr make_certificate(EVP_PKEY& key,
   X509_gmtime_adj(X509_getm_notBefore(certificate.get()), 0);
   X509_gmtime_adj(X509_getm_notAfter(certificate.get()), std::chrono::seconds(validity).count());
   X509_NAME* const name = X509_get_subject_name(certificate.get());
-  constexpr std::string_view organisation = "raftkit";
+  constexpr std::string_view organisation = tls::kGeneratedOrganisation;
   X509_NAME_add_entry_by_txt(
       name,
       "O",

@@ -22,7 +22,7 @@ using Socket = boost::asio::ip::tcp::socket;
 
 /// How soon new connections use a new certificate.
 constexpr std::chrono::seconds kLookInterval{1};
-/// How soon a new CRL, the log and the metrics follow, if there is no new connection.
+/// How soon a new CRL or CA bundle, the log and the metrics follow, if there is no new connection.
 constexpr std::chrono::seconds kCheckInterval{5};
 
 WallTime wall_clock_now() {
@@ -69,7 +69,8 @@ class Settings final : public Tls, public std::enable_shared_from_this<Settings>
     const std::shared_ptr<const Rules> before = store_.current()->rules;
     store_.refresh(wall_clock_now());
     const std::shared_ptr<const Rules>& rules = store_.current()->rules;
-    if (rules == before || rules->crls.empty()) return;
+    if (rules == before || (rules->crls == before->crls && rules->trusted == before->trusted))
+      return;
     for (const Tracked& each : channels_) {
       if (each.channel.expired()) continue;
       boost::asio::post(each.executor, [weak = each.channel, rules] {
@@ -107,6 +108,7 @@ class Settings final : public Tls, public std::enable_shared_from_this<Settings>
 
 bool has_defaults_only(TlsOptions options) {
   options.expiry_sink = nullptr;
+  options.must_trust_itself = false;
   return options == TlsOptions{};
 }
 

@@ -70,7 +70,9 @@ class TcpTransport final : public Transport,
 
   Result<void> start(TransportHandler& handler, LocalIdentity identity) override {
     if (auto valid = context_->options.validate(); !valid) return valid;
-    auto tls = Tls::open(context_->options.tls, context_->log);
+    TlsOptions files = context_->options.tls;
+    files.must_trust_itself = true;
+    auto tls = Tls::open(files, context_->log);
     if (!tls) return tls.error();
     context_->tls = *std::move(tls);
     context_->identity = std::move(identity);

@@ -185,6 +185,73 @@ TEST_CASE("A replacement that is not valid yet is taken when it is, without a ch
   CHECK(s.subject() == "CN=next");
 }
 
+TEST_CASE("A half-finished renewal keeps neither a new CRL nor a new bundle out", "[tls]") {
+  Store s;
+  const Issued ca = s.make_ca("CN=ca");
+  const Issued leaver = s.make({}, &ca);
+  s.options.trusted_ca_file = s.save(certificate_text(ca) + certificate_text(s.make_ca("CN=old")));
+  s.options.crl_file = s.save(test::crl_text(ca, ca, test::Encoding::pem));
+  REQUIRE(s.open() == "accepted");
+
+  Store::replace(s.options.key_file, key_text(leaver));
+  Store::replace(s.options.crl_file, test::crl_text(ca, leaver, test::Encoding::pem));
+  Store::replace(s.options.trusted_ca_file, certificate_text(ca));
+
+  CHECK(s.refresh() == Events{"certificates_kept", "certificate_read"});
+  CHECK(s.store->current()->rules->revoke(*leaver.certificate));
+  CHECK(s.store->current()->rules->trusted->size() == 1);
+  CHECK((s.refresh().empty() && s.store->failure() && s.subject() == "CN=first"));
+}
+
+TEST_CASE("A certificate that is its own bundle is reloaded with its key, or not at all", "[tls]") {
+  Store s;
+  s.options.trusted_ca_file = s.options.cert_file;
+  s.options.must_trust_itself = true;
+  REQUIRE(s.open() == "accepted");
+  const Issued next = s.make({.subject = "CN=next"});
+
+  Store::replace(s.options.cert_file, certificate_text(next));
+  CHECK(s.refresh() == Events{"certificates_kept"});
+  Store::replace(s.options.key_file, key_text(next));
+  CHECK(s.refresh() == Events{"certificate_read"});
+}
+
+TEST_CASE("Only the peer port keeps its bundle while the new one lacks its own CA", "[tls]") {
+  Store s;
+  const Issued old = s.make_ca("CN=old");
+  const Issued next = s.make_ca("CN=next");
+  s.options = s.showing(s.make({}, &old), certificate_text(old) + certificate_text(next));
+  s.options.trusted_ca_file = s.save(certificate_text(old));
+  s.options.must_trust_itself = GENERATE(false, true);
+  REQUIRE(s.open() == "accepted");
+
+  Store::replace(s.options.trusted_ca_file, certificate_text(next));
+
+  CHECK(s.refresh() ==
+        Events{s.options.must_trust_itself ? "certificates_kept" : "certificate_read"});
+  s.rotate(s.make({}, &next));
+  CHECK((s.refresh() == Events{"certificate_read"} && !s.store->failure()));
+}
+
+TEST_CASE("A CRL of a CA that the bundle lacks causes a warning", "[tls]") {
+  Store s;
+  const Issued other = s.make_ca("CN=other");
+  s.options.trusted_ca_file = s.save(certificate_text(s.make_ca("CN=ca")));
+  s.options.crl_file = s.save(test::crl_text(other, other, test::Encoding::pem));
+
+  REQUIRE(s.open() == "accepted");
+
+  CHECK(s.seen->events.back() == "crl_issuer_unknown");
+}
+
+TEST_CASE("The dates of a generated certificate cause no warning", "[tls]") {
+  Store s;
+  s.options = with_own_certificate({}, s.options.cert_file + ".own", {}, 1).value();
+  REQUIRE(s.open() == "accepted");
+
+  CHECK(s.refresh(days(400)).empty());
+}
+
 TEST_CASE("A new bundle may begin with an expired CA", "[tls]") {
   Store s;
   const Issued ca = s.make_ca("CN=ca");
