@@ -8,7 +8,7 @@ raftkit_layer(wal
           snapshots/file_snapshots.cpp snapshots/state_directories.cpp snapshots/unpacking_store.cpp
           snapshots/file_snapshot_store.cpp snapshots/memory_snapshot_store.cpp snapshots/snapshot_format.cpp
           wal/checkpoint_reader.cpp wal/format.cpp wal/group_index.cpp wal/log.cpp wal/places.cpp wal/reading.cpp
-          wal/outline.cpp wal/remains.cpp wal/salvage.cpp
+          wal/outline.cpp wal/remains.cpp wal/reserve_disk.cpp wal/salvage.cpp
           wal/recovery.cpp wal/repair.cpp wal/segment.cpp wal/segment_chain.cpp wal/supply.cpp wal/writer.cpp
   PUBLIC raftkit::base
   PRIVATE raftkit::wire)

@@ -41,6 +41,12 @@ void DiskReserve::release_if_full() const {
   if (free_bytes() < reserve_of_log()) release();
 }
 
+void DiskReserve::renew() const {
+  if (free_bytes() < bytes_for_refill()) return release_if_full();
+  release();
+  (void)refill();  // DiskGuard reports a shortage.
+}
+
 std::uint64_t DiskReserve::refill() const {
   if (const auto size = disk_->file_size(path());
       size && *size >= bytes_ && disk_->exists(inodes_path()))

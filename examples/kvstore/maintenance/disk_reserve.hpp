@@ -19,6 +19,9 @@ class DiskReserve {
   void release() const;
   /// Removes the reserve if the Raft log would refuse entries.
   void release_if_full() const;
+  /// Is release_if_full(), but also makes the reserve again if there is room, because the reserve
+  /// in a copied directory may be sparse.
+  void renew() const;
   /// Creates the reserve if it is missing. Returns how many more bytes must be free for that, or 0.
   [[nodiscard]] std::uint64_t refill() const;
 

@@ -32,11 +32,11 @@ SegmentChain::SegmentChain(Disk& disk,
                            WalLogOptions options,
                            WalInternals internals,
                            const GroupIndex& index)
-    : disk_(disk),
+    : disk_(disk, options),
       options_(std::move(options)),
       internals_(std::move(internals)),
       index_(index),
-      supply_(disk, options_) {
+      supply_(disk_, options_) {
   if (!internals_.draw) internals_.draw = draw_from_system;
   if (internals_.background) return;
   worker_ = std::make_unique<base::FunctionWorker>("raftkit-segment");
@@ -100,6 +100,12 @@ Result<void> SegmentChain::resume(Recovered found) {
 }
 
 Result<Place> SegmentChain::append(Frames& frames, const AppendOptions& options) {
+  // A repeated write must not continue in the frames that its first attempt has left further on.
+  if (has_given_up_write_ && writer_.has_room(0)) {
+    if (auto begun = writer_.begin_life(internals_.draw()); !begun)
+      return give_up_write(begun.error());
+    has_given_up_write_ = false;
+  }
   const std::uint64_t before = newest_sequence();
   const bool fits = writer_.has_room(frames.size() + reserve(options.need));
   if (!fits || options.version > writer_.segment().version) {
@@ -111,10 +117,11 @@ Result<Place> SegmentChain::append(Frames& frames, const AppendOptions& options)
     if (!rolled && !may_stay) return std::move(rolled).error();
   }
   if (writer_.offset() - summarized_at_ >= kPartForSummaries * index_.checkpoint_bytes()) {
-    if (auto written = maybe_summarize(frames.size()); !written) return fail(written.error());
+    if (auto written = maybe_summarize(frames.size()); !written)
+      return give_up_write(written.error());
   }
   const auto offset = writer_.write(frames);
-  if (!offset) return fail(offset.error());
+  if (!offset) return give_up_write(offset.error());
   if (options.needs_sync && options_.sync) {
     if (auto synced = writer_.sync(); !synced) return fail(synced.error());
   }
@@ -123,6 +130,20 @@ Result<Place> SegmentChain::append(Frames& frames, const AppendOptions& options)
     if (auto freed = free_unused(); !freed) return std::move(freed).error();
   }
   return Place{newest_sequence(), *offset};
+}
+
+/// A write that has found the disk full may have stored its first frames. The caller will tell
+/// clients that their commands have failed, so no start may find those frames.
+Error SegmentChain::give_up_write(const Error& error) {
+  if (error != Errc::out_of_space) return fail(error);
+  has_given_up_write_ = true;
+  const auto erased = writer_.erase_next();
+  if (erased) return error;
+  if (erased.error() != Errc::out_of_space) return fail(erased.error());
+  // Without room for that, the write has stored nothing either, unless its first frame is there.
+  std::string buffer;
+  const auto stored = segments_.at(newest_sequence())->frame_at(writer_.offset(), buffer);
+  return stored && !*stored ? error : fail(stored ? error : stored.error());
 }
 
 /// Damage before a summary costs only entries, and no term or vote. The segment keeps room for the
@@ -179,7 +200,10 @@ void SegmentChain::prepare_next() {
   supply_.set_usual_bytes(usual_bytes());
   const std::uint64_t bytes =
       std::max(options_.segment_bytes + index_.checkpoint_bytes(), usual_bytes());
-  internals_.background([this, next = next_id(), bytes] { supply_.prepare(next, bytes); });
+  internals_.background([this, next = next_id(), bytes] {
+    supply_.prepare(next, bytes);
+    disk_.refill();
+  });
 }
 
 Result<void> SegmentChain::free_unused() {
@@ -258,7 +282,10 @@ Result<bool> SegmentChain::check_more(std::size_t bytes) {
 Result<void> SegmentChain::check_reserve() {
   if (options_.reserve_bytes == 0) return {};
   const auto check = [this] { return check_room_to_apply(disk_, options_, 0); };
-  if (auto room = check(); room) return room;
+  if (auto room = check(); room) {
+    disk_.refill();
+    return room;
+  }
   supply_.give_up_spares();
   return check();
 }

@@ -12,6 +12,7 @@
 #include "storage/wal/group_index.hpp"
 #include "storage/wal/log.hpp"
 #include "storage/wal/recovery.hpp"
+#include "storage/wal/reserve_disk.hpp"
 #include "storage/wal/segment_check.hpp"
 #include "storage/wal/supply.hpp"
 #include "storage/wal/writer.hpp"
@@ -71,19 +72,21 @@ class SegmentChain {
   [[nodiscard]] Result<void> free_segments();
   [[nodiscard]] Result<bool> check_more(std::size_t bytes);
   void prepare_next();
+  [[nodiscard]] Error give_up_write(const Error& error);
   Error fail(const Error& error);
 
   [[nodiscard]] SegmentId next_id() const;
   [[nodiscard]] std::uint64_t usual_bytes() const;
   [[nodiscard]] std::uint64_t reserve(Need need) const;
 
-  Disk& disk_;
+  ReserveDisk disk_;
   const WalLogOptions options_;
   WalInternals internals_;
   const GroupIndex& index_;
   FailureLatch latch_;
   Supply supply_;
   Writer writer_;
+  bool has_given_up_write_ = false;  // since the last mark with a random number
   std::uint64_t used_bytes_ = 0;     // of segments_
   std::uint64_t summarized_at_ = 0;  // the offset of the newest segment's last summary, if known
   std::uint64_t checking_ = 0;       // the segment that scrub() is at; 0 between two passes

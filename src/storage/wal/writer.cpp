@@ -1,5 +1,6 @@
 #include "storage/wal/writer.hpp"
 
+#include <array>
 #include <utility>
 
 #include "storage/encoding.hpp"
@@ -35,6 +36,13 @@ Result<void> Writer::begin_life(std::uint64_t number) {
   put<std::uint64_t>(frames.begin(FrameKind::mark), number);
   auto written = write(frames);
   return written ? Result<void>() : std::move(written).error();
+}
+
+Result<void> Writer::erase_next() {
+  const std::array<std::byte, kFrameBytes> zeros{};
+  if (auto written = file_->write_at(at_.offset, zeros); !written) return written;
+  const auto synced = file_->sync();
+  return synced ? synced : Error(Errc::io_error, synced.error().message());
 }
 
 Result<void> Writer::vouch() {

@@ -11,8 +11,8 @@
 
 namespace raftkit::storage::wal {
 
-/// The segment that is written. After an error nobody knows what it holds, and it must not be used
-/// again. Owner: the log's writer.
+/// The segment that is written. A write that fails leaves its position as it was. After a failed
+/// sync nobody knows what it holds, and it must not be used again. Owner: the log's writer.
 class Writer {
  public:
   struct Position {
@@ -53,6 +53,9 @@ class Writer {
   /// Nothing that an earlier life has written further on can continue what follows: it follows
   /// `number`, which is a random one. Needs as much room as vouch(). Errors: as Disk.
   [[nodiscard]] Result<void> begin_life(std::uint64_t number);
+  /// Durably erases the first frame of a write that has failed. Errors: as Disk, but a failed sync
+  /// is always io_error.
+  [[nodiscard]] Result<void> erase_next();
   /// Makes all of it durable and says so. Errors: as Disk.
   [[nodiscard]] Result<void> vouch();
   /// The segment ends, durably: nothing may lie in the next one before. Errors: as Disk.

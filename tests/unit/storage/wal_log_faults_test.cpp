@@ -21,7 +21,8 @@ Result<void> append(LogStorage& log, std::uint64_t index, std::size_t bytes = 20
 TEST_CASE("After a failed write or sync the write-ahead log is not used again",
           "[storage][wal][faults]") {
   const auto operation = GENERATE(DiskOperation::write, DiskOperation::sync);
-  const auto code = GENERATE(Errc::io_error, Errc::out_of_space);
+  const auto code = operation == DiskOperation::sync ? GENERATE(Errc::io_error, Errc::out_of_space)
+                                                     : Errc::io_error;
   WalLog log;
   REQUIRE(log.try_open());
   REQUIRE(append(*log, 1));
@@ -34,6 +35,97 @@ TEST_CASE("After a failed write or sync the write-ahead log is not used again",
   }
   CHECK(log->load({}).error() == Errc::storage_failed);
   CHECK(read(*log, 1, 1).error() == Errc::storage_failed);
+}
+
+namespace {
+
+/// A disk on which a copy shares the segments, so that a write into them needs free space.
+class SharingDisk final : public storage::DiskWrapper {
+ public:
+  using DiskWrapper::DiskWrapper;
+
+  Result<std::unique_ptr<storage::WritableFile>> open_writable(const std::string& path,
+                                                               Open mode) override {
+    if (mode == Open::truncate) free_bytes_ += file_size(path).value_or(0);
+    auto file = DiskWrapper::open_writable(path, mode);
+    if (!file) return file;
+    return std::make_unique<File>(*std::move(file), free_bytes_);
+  }
+  Result<std::uint64_t> free_bytes(const std::string& /*path*/) override { return free_bytes_; }
+  void set_free_bytes(std::uint64_t bytes) { free_bytes_ = bytes; }
+
+ private:
+  /// A write that fails leaves its beginning, whose blocks need no further space.
+  class File final : public storage::WritableFileWrapper {
+   public:
+    File(std::unique_ptr<storage::WritableFile> inner, std::uint64_t& free)
+        : WritableFileWrapper(std::move(inner)), free_(free) {}
+
+    Result<void> write_at(std::uint64_t offset, std::span<const std::byte> bytes) override {
+      const std::uint64_t begin = std::max(offset, own_end_);
+      const std::uint64_t end = std::min(offset + bytes.size(), begin + free_);
+      free_ -= std::max(end, begin) - begin;
+      own_end_ = std::max(own_end_, end);
+      auto written = WritableFileWrapper::write_at(offset, bytes.first(end - offset));
+      return end == offset + bytes.size() ? written : Errc::out_of_space;
+    }
+
+   private:
+    std::uint64_t& free_;
+    std::uint64_t own_end_ = 0;
+  };
+
+  std::uint64_t free_bytes_ = std::uint64_t{1} << 30;
+};
+
+std::unique_ptr<LogStorage> open_on(SharingDisk& disk, std::uint64_t reserve_bytes) {
+  storage::WalInternals internals;
+  internals.background = [](const auto& work) { work(); };
+  return storage::open_wal_log(
+             disk,
+             {.directory = "/log", .segment_bytes = 4 << 20, .reserve_bytes = reserve_bytes},
+             std::move(internals))
+      .value();
+}
+
+}  // namespace
+
+TEST_CASE("A log whose segments need new blocks starts and votes on a full disk",
+          "[storage][wal][faults]") {
+  testing::MemoryDisk memory;
+  SharingDisk disk(memory);
+  REQUIRE(append(*open_on(disk, 1 << 20), 1));
+  disk.set_free_bytes(0);
+
+  const auto log = open_on(disk, 1 << 20);
+
+  CHECK(write(*log, Batch().vote(2, 2)));
+  CHECK(append(*log, 2).error() == Errc::out_of_space);
+  disk.set_free_bytes(1 << 30);
+  CHECK(append(*log, 2));
+  disk.set_free_bytes(0);
+  CHECK(write(*log, Batch().vote(3, 2)));
+}
+
+TEST_CASE("No part of a write that has run out of space inside a segment is ever found",
+          "[storage][wal][faults]") {
+  testing::MemoryDisk memory;
+  SharingDisk disk(memory);
+  auto log = open_on(disk, 0);
+  std::vector<PersistBatch> batches;  // one frame each
+  for (std::uint64_t index = 1; index <= 3; ++index)
+    batches.push_back(Batch().append(1, index, std::string(1 << 20, 'p')));
+  disk.set_free_bytes(5 << 19);
+
+  CHECK(log->write(batches).error() == Errc::out_of_space);
+
+  const bool is_repeated = GENERATE(false, true);
+  disk.set_free_bytes(1 << 30);
+  if (is_repeated) REQUIRE(log->write(std::span(batches).first(1)));
+  memory.lose_power(1, Survivors::all);
+  log.reset();
+  const auto loaded = open_on(disk, 0)->load({}).value();
+  CHECK((loaded ? loaded->last : Index{0}) == Index{is_repeated ? 1U : 0U});
 }
 
 // A segment never grows. If one did, and the power were lost before its new size was durable with
