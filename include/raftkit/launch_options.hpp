@@ -58,6 +58,9 @@ struct ControlOptions {
   /// The status warns if the last backup is older than this. It never does before the first backup,
   /// or if this is 0. The flag --max-backup-age of start_program() sets it.
   std::chrono::nanoseconds max_backup_age = std::chrono::hours(26);
+  /// The TLS settings of the program's own ports. The status has a problem for as long as their
+  /// files cannot be reloaded.
+  std::vector<TlsOptions> watched_tls = {};
 };
 
 /// The options with which launch() or Service::start() starts a member.

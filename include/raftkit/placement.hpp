@@ -80,6 +80,7 @@ struct ClusterStatus {
     bool is_empty = false;      ///< Whether no group needs it, not even the list of hosts.
     std::size_t replicas = 0;   ///< The number of its replicas of the application's groups.
     std::size_t leaders = 0;    ///< The number of those that lead.
+    bool is_cordoned = false;   ///< Whether `raftkit-ctl cordon` has set it aside for maintenance.
   };
   /// A replica on its way to another host.
   struct Move {

@@ -4,7 +4,7 @@ if(raftkit_has_leveldb)
 endif()
 # This target also has the layers that only it uses, and the one above it.
 set(placement cluster_backup)
-set(control control explain listener local_socket local_socket_posix lock_holder_posix logbook operation operation_group operation_host
+set(control control explain listener local_socket local_socket_posix lock_holder_posix logbook operation operation_cordon operation_group operation_host
             operation_member operations own_metrics protocol readiness show status_page status_port table target tool_disk vitals)
 set(service leader_work renewed_machine replica replica_calls running_service service service_calls service_cluster standard_input)
 foreach(layer IN ITEMS placement control service)

@@ -9,6 +9,7 @@
 #include "raftkit/detail/awaited.hpp"
 #include "raftkit/node.hpp"
 
+#include "base/backup_stamp.hpp"
 #include "base/heritage.hpp"
 #include "base/no_throw.hpp"
 #include "base/thread_posix.hpp"
@@ -28,12 +29,15 @@ Error backup_cancelled() {
   return {Errc::stopped, "the backup was cancelled"};
 }
 
-class CancellableSource final : public SnapshotSource {
+/// Adds the stamp to a captured state, and ends when the backup is cancelled.
+class SourceOfBackup final : public SnapshotSource {
  public:
-  CancellableSource(SnapshotSource& inner, std::stop_token stop)
-      : inner_(inner), stop_(std::move(stop)) {}
+  SourceOfBackup(SnapshotSource& inner, const base::BackupStamp& stamp, std::stop_token stop)
+      : inner_(inner), meta_(inner.meta()), stop_(std::move(stop)) {
+    meta_.membership = stamp.added_to(meta_.membership);
+  }
 
-  [[nodiscard]] const SnapshotMeta& meta() const override { return inner_.meta(); }
+  [[nodiscard]] const SnapshotMeta& meta() const override { return meta_; }
   [[nodiscard]] Result<std::size_t> read(std::span<std::byte> buffer) override {
     if (stop_.stop_requested()) return backup_cancelled();
     return inner_.read(buffer);
@@ -41,6 +45,7 @@ class CancellableSource final : public SnapshotSource {
 
  private:
   SnapshotSource& inner_;
+  SnapshotMeta meta_;
   std::stop_token stop_;
 };
 
@@ -64,6 +69,7 @@ bool has_foreign_backup(const std::string& path, const Membership& own, storage:
 }
 
 Result<BackupInfo> write_captured(const Capture& capture,
+                                  ClusterId cluster,
                                   const std::stop_token& stop,
                                   const std::string& path,
                                   const BackupOptions& options) {
@@ -95,7 +101,7 @@ Result<BackupInfo> write_captured(const Capture& capture,
                      " is the backup of another cluster, or of this one before it was restored or "
                      "founded again: move that away, or choose another file");
   }
-  CancellableSource source(**captured, stop);
+  SourceOfBackup source(**captured, {base::unix_seconds_now(), cluster}, stop);
   return write_backup(source, path, options);
 }
 
@@ -113,8 +119,9 @@ class BackupThread final : public BackupTask {
                             path = std::move(path),
                             options = std::move(options),
                             done = std::move(done)](const std::stop_token& stop) {
-      auto written = base::no_throw(Errc::state_machine_failed,
-                                    [&] { return write_captured(capture, stop, path, options); });
+      auto written = base::no_throw(Errc::state_machine_failed, [&] {
+        return write_captured(capture, engine.options().identity.cluster, stop, path, options);
+      });
       if (written && !options.may_be_stale && !engine.is_hosted()) engine.note_backup();
       done(std::move(written));
     });

@@ -16,7 +16,7 @@ namespace {
 constexpr const char* kReplaceHost =
     "This host cannot continue with the remaining data: keep this directory, start it as a new "
     "host, with an empty "
-    "--data-dir and --initial-join, and replace its replica in each group";
+    "--data-dir and --initial-join. Without a placement, then replace its replica in each group";
 
 std::vector<Member> founders_of(const Identity& identity, const config::MemberOptions& options) {
   std::vector<Member> founders;

@@ -235,8 +235,11 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   }
 
   void log_ignored_backup(const std::string& why) const {
-    if (!options_.member.initial_backup.empty())
+    if (!options_.member.initial_backup.empty()) {
       log(LogLevel::warn, "seed_ignored", "--initial-backup is ignored, because " + why);
+    } else if (options_.seed) {
+      log(LogLevel::info, "seed_ignored", "the initial data are ignored, because " + why);
+    }
   }
 
   Result<void> choose_settings() {

@@ -179,7 +179,7 @@ std::optional<int> start_plain_program(
   config::Program program{path.substr(path.rfind('/') + 1), "raftkit " + version + "\n"};
   if constexpr (std::is_same_v<Options, HostLaunchOptions>) {
     program.has_backup_options = false;
-    program.hidden_options = {"force-new-cluster", "log-storage"};
+    program.hidden_options = {"force-new-cluster", "log-storage", "initial-election-tick-advance"};
   }
   config::OptionTable table(std::move(program));
   add_raftkits_options(table, options);

@@ -183,7 +183,8 @@ class Startup {
                                            uses_tls ? tls_ : TlsOptions(),
                                            self.peer_urls,
                                            options_.program_version,
-                                           max_disk_use};
+                                           max_disk_use,
+                                           options_.control.watched_tls};
     control::Target target{&engine,
                            self,
                            options_.member.data_dir,

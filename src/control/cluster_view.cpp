@@ -142,6 +142,23 @@ void ClusterView::take(Reports&& reports, const ClusterView* earlier) {
   problems = diagnose(*this);
 }
 
+void ClusterView::redact() {
+  for (auto& [id, host] : hosts) {
+    for (LoggedEvent& each : host.events)
+      each.text.clear();
+    for (Finding& each : host.details.findings) {
+      if (each.code == Code::host_failed) each.text.clear();
+    }
+  }
+  for (auto& [id, group] : groups) {
+    for (auto& [host, replica] : group.replicas) {
+      if (replica.code == Code::replica_failed || replica.code == Code::replica_stopped)
+        replica.problem = kind_of(replica.code).text;
+    }
+  }
+  problems = diagnose(*this);
+}
+
 bool ClusterView::has(Code code) const {
   return std::ranges::contains(problems, code, &Problem::code);
 }
@@ -189,7 +206,7 @@ bool ClusterView::is_alone() const {
 }
 
 std::optional<std::uint64_t> ClusterView::backup_seconds() const {
-  std::optional<std::uint64_t> least;
+  std::optional<std::uint64_t> least = listed_backup_seconds;
   for (const auto& [id, host] : hosts) {
     if (const auto own = host.details.backup_seconds) least = std::min(*own, least.value_or(*own));
   }

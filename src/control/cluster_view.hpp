@@ -60,6 +60,9 @@ struct ClusterView {
   placement::HostListPtr list = {};  ///< with `placement`, like the options
   PlacementOptions options = {};
   placement::Overview overview = {};
+  /// What the planner would do if the hosts that are down were retired, if it has said so.
+  std::optional<placement::Overview> forecast = {};
+  std::optional<std::uint64_t> listed_backup_seconds = {};  ///< since the backup in the list
   ControlOptions control = {};
   std::string title = {};  ///< the program's name
   ClusterId cluster = {};
@@ -74,6 +77,8 @@ struct ClusterView {
   /// Fills the last four fields. Under load every follower trails by some entries, so it lags only
   /// if it lacks what was committed at the `earlier` look.
   void take(Reports&& reports, const ClusterView* earlier = nullptr);
+  /// Removes each text that can quote a program's command or exception.
+  void redact();
   [[nodiscard]] bool has(Code code) const;
   /// Returns whether the member can vote. If its host has not reported, the others are believed.
   [[nodiscard]] bool runs(const GroupView& group, const MemberReport& member) const;

@@ -33,16 +33,6 @@ std::string reason_to_wait(const ClusterView& view) {
   return {};
 }
 
-/// A host that restarts reads its own files again, and needs a new connection to each other host.
-Result<std::string> check_return(const ClusterView& view, const std::set<NodeId>& hosts) {
-  for (const Problem& each : view.problems) {
-    if (each.code == Code::certificate_expired || each.code == Code::certificate_refused ||
-        (each.code == Code::certificates_kept && hosts.contains(each.host)))
-      return Error(Errc::invalid_argument, "a member that stops could not return. " + each.text);
-  }
-  return std::string();
-}
-
 }  // namespace
 
 Reply Operation::run() {
@@ -90,6 +80,8 @@ Operation::Function Operation::function_of(const Verb& verb) {
       {"erase", &Operation::erase},
       {"restore", &Operation::restore},
       {"drain", &Operation::drain},
+      {"cordon", &Operation::cordon},
+      {"uncordon", &Operation::uncordon},
       {"retire", &Operation::retire},
       {"unretire", &Operation::retire},
       {"pause", &Operation::pause},
@@ -146,8 +138,13 @@ Operation::Outcome Operation::show_status() {
 }
 
 Operation::Outcome Operation::wait() {
-  for (std::string reason; !(reason = reason_to_wait(view_)).empty();) {
-    tool_.progress(reason);
+  // An empty change fetches the list, which another host may have changed a moment ago.
+  const auto is_list_current = [this] {
+    return view_.list == nullptr ||
+           (change_list({}) && target_.cluster->list()->version == view_.list->version);
+  };
+  for (std::string reason; !(reason = reason_to_wait(view_)).empty() || !is_list_current();) {
+    if (!reason.empty()) tool_.progress(reason);
     if (!detail::sleep_unless(stop_, std::chrono::milliseconds(500))) return Errc::stopped;
     if (auto seen = look(); !seen) return std::move(seen).error();
   }
@@ -160,14 +157,10 @@ Operation::Outcome Operation::may_stop() {
   std::set<NodeId> hosts;
   for (const Member& each : named->empty() ? std::vector{target_.self} : *named)
     hosts.insert(each.id);
-  Result<std::string> verdict = check_return(view_, hosts);
-  const std::string cause =
-      !verdict || view_.problems.empty() ? "" : " " + view_.problems.front().text;
-  for (auto each = view_.groups.begin(); verdict && each != view_.groups.end(); ++each)
-    verdict = weigh(view_, each->first, Step::stop, hosts);
+  const auto verdict = check_stop(view_, hosts);
   if (verdict) return done({}, "Yes: the stop takes no working quorum away.", {{"ok", true}});
   return Reply{Reply::Kind::unwell,
-               done({}, "No: " + verdict.error().message() + cause, {{"ok", false}})->text};
+               done({}, "No: " + verdict.error().message(), {{"ok", false}})->text};
 }
 
 Operation::Outcome Operation::list_groups() {

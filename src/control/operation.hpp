@@ -113,6 +113,13 @@ class Operation {
   [[nodiscard]] Result<void> change_list(const placement::ListChange& wanted) const;
   [[nodiscard]] Result<void> await_empty(NodeId host) const;
 
+  // operation_cordon.cpp
+  [[nodiscard]] Outcome cordon();
+  [[nodiscard]] Outcome uncordon();
+  /// Fetches the newest list first.
+  [[nodiscard]] Result<placement::Cordon> named_cordon();
+  [[nodiscard]] Result<void> check_target(NodeId host) const;
+
   /// Calls `start` with a completion token for node_, and waits.
   template <class T = void, class Start>
   [[nodiscard]] Result<T> call(const Start& start) const {

@@ -138,6 +138,7 @@ Operation::Outcome Operation::move_replica() {
                  word(0) + " needs hosts: use add-learner, promote and remove");
   const auto hosts = hosts_from(1);
   if (!hosts) return hosts.error();
+  if (auto free = check_target(hosts->back().id); !free) return std::move(free).error();
   const NodeId from = is("move-replica") ? hosts->front().id : NodeId();
   return done(
       call([&](auto token) { node_->async_move_replica(from, hosts->back(), std::move(token)); }),

@@ -5,12 +5,23 @@
 #include "raftkit/detail/text.hpp"
 
 #include "control/operation.hpp"
+#include "control/remedies.hpp"
 
 namespace raftkit::control {
 
 namespace {
 
 constexpr const char* kWayPastRefusal = " If you accept the loss of data, add --discard-data";
+
+std::string obstacle_to_emptying(const placement::Overview& planned, NodeId host) {
+  using enum placement::Obstacle::Kind;
+  for (const placement::Obstacle& each : planned.obstacles) {
+    if (each.kind == hosts_missing || (each.kind == other_groups && each.host == host))
+      return each.sentence;
+  }
+  const placement::Obstacle* const lack = lack_of_target(planned, host);
+  return lack == nullptr ? "" : lack->sentence;
+}
 
 }  // namespace
 
@@ -49,6 +60,9 @@ Operation::Outcome Operation::drain() {
   if (auto is_host = check_host(); !is_host) return std::move(is_host).error();
   const auto hosts = hosts_from(1);
   if (!hosts) return hosts.error();
+  for (const Member& each : std::span(*hosts).subspan(1)) {
+    if (auto free = check_target(each.id); !free) return std::move(free).error();
+  }
   const auto drained = call([&](auto token) {
     target_.host->drain(hosts->front().id,
                         {std::next(hosts->begin()), hosts->end()},
@@ -155,6 +169,10 @@ Operation::Outcome Operation::retire() {
   if (!host) return host.error();
   if (!view_.hosts.contains(host->id))
     return Error(Errc::peer_not_found, "the cluster has no host " + word(1));
+  if (const auto planned = is("retire") ? target_.forecast({host->id}, stop_) : std::nullopt) {
+    if (const std::string why = obstacle_to_emptying(*planned, host->id); !why.empty())
+      tool_.progress(word(1) + " cannot be emptied yet; " + why);
+  }
   const auto changed = change_list({.retired = {{host->id, is("retire")}}});
   if (!changed || is("unretire")) return done(changed, word(1) + " gets replicas again.");
   return done(await_empty(host->id), word(1) + " is empty, and may be stopped.");
@@ -168,9 +186,11 @@ Result<void> Operation::await_empty(NodeId host) const {
     if (own == status.hosts.end() || own->is_empty) return {};
     if (!own->is_retired)
       return Error(Errc::stopped, "another command has cancelled the retirement");
-    tool_.progress(
-        "replicas left: " + std::to_string(own->replicas) +
-        (status.moves.empty() && !status.waiting.empty() ? "; " + status.waiting.front() : ""));
+    std::string why = obstacle_to_emptying(target_.cluster->overview(), host);
+    if (status.is_paused) why = "an operator has paused the placement";
+    if (why.empty() && status.moves.empty() && !status.waiting.empty()) why = status.waiting.back();
+    tool_.progress("replicas left: " + std::to_string(own->replicas) +
+                   (why.empty() ? "" : "; " + why));
   }
   return Errc::stopped;
 }

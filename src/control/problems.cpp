@@ -129,6 +129,7 @@ class Diagnosis {
 
   void examine_placement(const ClusterStatus& placed) {
     if (placed.is_paused) note({Code::paused, {}, {}, {}, remedies_.for_pause()});
+    if (view_.list != nullptr) examine_list(*view_.list);
     for (const placement::Obstacle& each : view_.overview.obstacles)
       examine_obstacle(each);
     for (const ClusterStatus::Move& move : placed.moves) {
@@ -137,6 +138,16 @@ class Diagnosis {
       if (move.last_error) text += ", and its last error is: " + move.last_error.message();
       note({Code::move_stuck, move.to, {move.group}, text});
     }
+  }
+
+  /// A host that has just restarted has groups, but no list yet.
+  void examine_list(const placement::HostList& list) {
+    const auto own = view_.groups.find(kHostListGroup);
+    const bool is_founded = own != view_.groups.end() && !own->second.replicas.empty();
+    if (!list.is_begun && is_founded && (!list.hosts.empty() || view_.groups.size() == 1))
+      note({Code::not_begun});
+    for (const NodeId host : list.cordoned())
+      note({Code::cordoned, host, {}, {}, remedies_.for_cordon(host)});
   }
 
   /// If the host is not up, or the group has too few replicas, that is the problem already.
@@ -155,19 +166,20 @@ class Diagnosis {
       note({Code::move_failed, obstacle.host});
     if (obstacle.kind == other_groups) note({Code::groups_not_placed, obstacle.host});
     if (obstacle.kind == files_set_aside) note({Code::files_set_aside, obstacle.host});
-    if (obstacle.kind == no_host || obstacle.kind == no_room) {
+    if (obstacle.kind == no_host || obstacle.kind == no_room || obstacle.kind == no_machine) {
       const Remedy remedy = remedies_.for_lack_of_target(obstacle);
       note({Code::no_spare_host, obstacle.host, obstacle.groups, {}, remedy});
     }
   }
 
-  /// A host that does not report may have taken a newer backup.
+  /// Unless the list has the time, a host that does not report may have taken a newer backup.
   void examine_backups() {
     const Seconds age = view_.backup_seconds();
     const auto limit =
         static_cast<std::uint64_t>(view_.control.max_backup_age / std::chrono::seconds(1));
     const auto is_up = [](const auto& each) { return each.second.state == State::up; };
-    if (!age || limit == 0 || *age <= limit || !std::ranges::all_of(view_.hosts, is_up)) return;
+    const bool is_sure = view_.listed_backup_seconds || std::ranges::all_of(view_.hosts, is_up);
+    if (!age || limit == 0 || *age <= limit || !is_sure) return;
     const std::string text = "the last backup was taken " + describe_seconds(*age) + " ago";
     note({Code::backup_old, {}, {}, text, {}, *age - limit});
   }

@@ -67,6 +67,8 @@ enum class Code : std::uint8_t {
   timer_overdue,
   job_overdue,
   replica_held,
+  not_begun,
+  cordoned,
 };
 
 struct Kind {

@@ -139,6 +139,8 @@ inline constexpr auto kVerbs = std::to_array<Verb>({
      "PATH GENERATION HOST...",
      "Create a group on these hosts from a backup."},
     {Scope::member, "drain", "HOST HOST...", "Move this host's groups off the first host named."},
+    {Scope::placement, "cordon", "[HOST|ZONE...]", "Prepare hosts for a stop (default: this one)."},
+    {Scope::placement, "uncordon", "[HOST|ZONE...]", "End their cordon (default: this one)."},
     {Scope::placement, "retire", "HOST", "Empty a host, and wait until it may be stopped."},
     {Scope::placement, "unretire", "HOST", "Give a retired host replicas again."},
     {Scope::placement, "pause", "", "Stop the placement from starting moves."},

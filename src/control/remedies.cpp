@@ -38,11 +38,14 @@ Remedy Remedies::for_lost_quorum(const GroupView& group) const {
 }
 
 Remedy Remedies::for_too_few(GroupId id) const {
-  if (!has_enough_hosts(view_.wanted_voters(id))) return {another_host()};
   for (const Obstacle& each : view_.overview.obstacles) {
     if (std::ranges::binary_search(each.groups, id)) return for_lack_of_target(each);
   }
-  return view_.list->is_paused ? for_pause() : Remedy();
+  if (view_.list->is_paused) return for_pause();
+  return {another_host() +
+          (find(Obstacle::Kind::hosts_missing) != nullptr
+               ? " No replica moves until the missing hosts have returned, or are retired."
+               : " If a running host can take the replicas, the placement adds them there.")};
 }
 
 Remedy Remedies::for_missing_replica(GroupId id, NodeId host) const {
@@ -83,11 +86,15 @@ Remedy Remedies::for_unreachable(NodeId id, const std::vector<GroupId>& groups) 
 
 /// `retire` would never end while no other host can take the replicas.
 Remedy Remedies::for_placed_host(NodeId id, const std::string& lead) const {
-  const std::string blocked = "Start it, or restart it if it hangs. No other host can replace it. ";
-  if (!has_enough_hosts(view_.options.replicas)) return {blocked + another_host()};
-  for (const Obstacle& each : view_.overview.obstacles) {
-    if (each.host == id && !each.groups.empty()) return {blocked + for_lack_of_target(each).advice};
-  }
+  if (view_.list->is_in_maintenance(id))
+    return {"Start it when its maintenance is over. To have it replaced, retire it."};
+  if (!view_.forecast)
+    return {
+        "Start it, or restart it if it hangs. The coordinator has not said whether another host "
+        "can replace it."};
+  if (const Obstacle* obstacle = lack_of_target(*view_.forecast, id))
+    return {"Start it, or restart it if it hangs. No other host can replace it. " +
+            for_lack_of_target(*obstacle).advice};
   if (view_.list->is_paused) return {"Start it, or resume the placement, so that it is replaced."};
   if (view_.hosts.at(id).is_retired && find(Obstacle::Kind::hosts_missing) == nullptr)
     return {"The host is retired, so the cluster is replacing its replicas."};
@@ -104,11 +111,14 @@ Remedy Remedies::for_placed_host(NodeId id, const std::string& lead) const {
 }
 
 Remedy Remedies::for_lack_of_target(const Obstacle& obstacle) const {
-  const std::string advice =
-      (obstacle.kind == Obstacle::Kind::no_room
-           ? "No host has room for a replica, so free some disk space, or add a host. "
-           : "") +
-      another_host();
+  std::string advice = another_host();
+  if (obstacle.kind == Obstacle::Kind::no_room)
+    advice = "No host has room for a replica, so free some disk space, or add a host. " + advice;
+  if (obstacle.kind == Obstacle::Kind::no_machine)
+    advice =
+        "Each spare host shares its --machine with a replica, so use another machine. " + advice;
+  if (view_.list != nullptr && !view_.list->cordons.empty())
+    advice += " A cordoned host takes no replica until its cordon has ended.";
   const auto from = view_.hosts.find(obstacle.host);
   if (from == view_.hosts.end() || !from->second.is_retired ||
       from->second.state != HostView::State::up || !can_change_list())
@@ -121,6 +131,12 @@ Remedy Remedies::for_lack_of_target(const Obstacle& obstacle) const {
 
 Remedy Remedies::for_pause() const {
   return can_change_list() ? command("To end the pause,", "resume", {}, view_.self) : Remedy();
+}
+
+Remedy Remedies::for_cordon(NodeId host) const {
+  if (!can_change_list() || !view_.hosts.contains(host)) return {};
+  return command(
+      "When its maintenance is over,", "uncordon " + view_.word_for(host), {}, view_.self);
 }
 
 Result<void> Remedies::permission_for(std::string_view verb) const {
@@ -155,12 +171,11 @@ const Obstacle* Remedies::find(Obstacle::Kind kind) const {
   return found == view_.overview.obstacles.end() ? nullptr : &*found;
 }
 
-bool Remedies::has_enough_hosts(std::uint32_t wanted) const {
-  const auto is_usable = [](const auto& each) {
-    return each.second.state == HostView::State::up && !each.second.is_retired &&
-           !std::ranges::contains(each.second.details.findings, Code::disk_low, &Finding::code);
-  };
-  return std::cmp_greater_equal(std::ranges::count_if(view_.hosts, is_usable), wanted);
+const Obstacle* lack_of_target(const placement::Overview& overview, NodeId host) {
+  const auto found = std::ranges::find_if(overview.obstacles, [host](const Obstacle& each) {
+    return each.host == host && !each.groups.empty();
+  });
+  return found == overview.obstacles.end() ? nullptr : &*found;
 }
 
 bool Remedies::can_change_list() const {

@@ -5,6 +5,10 @@
 
 namespace raftkit::control {
 
+/// Returns what keeps a replica from leaving the host, or null.
+[[nodiscard]] const placement::Obstacle* lack_of_target(const placement::Overview& overview,
+                                                        NodeId host);
+
 /// An empty remedy stands for the usual advice of the problem's kind. Owner: one diagnosis.
 class Remedies {
  public:
@@ -18,6 +22,7 @@ class Remedies {
   [[nodiscard]] Remedy for_unreachable(NodeId id, const std::vector<GroupId>& groups) const;
   [[nodiscard]] Remedy for_lack_of_target(const placement::Obstacle& obstacle) const;
   [[nodiscard]] Remedy for_pause() const;
+  [[nodiscard]] Remedy for_cordon(NodeId host) const;
 
  private:
   [[nodiscard]] Result<void> permission_for(std::string_view verb) const;
@@ -29,7 +34,6 @@ class Remedies {
   [[nodiscard]] Remedy for_placed_host(NodeId id, const std::string& lead) const;
   [[nodiscard]] std::string another_host() const;
   [[nodiscard]] const placement::Obstacle* find(placement::Obstacle::Kind kind) const;
-  [[nodiscard]] bool has_enough_hosts(std::uint32_t wanted) const;
   [[nodiscard]] bool can_change_list() const;
 
   const ClusterView& view_;

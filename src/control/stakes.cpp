@@ -57,8 +57,11 @@ Remains remains_of(const ClusterView& view,
     if (!is_voter || (step == Step::remove && gone.contains(member.host))) continue;
     ++left.voters;
     if (gone.contains(member.host) || !view.runs(group, member)) continue;
-    left.running.insert(member.host);
-    if (view.works(group, member)) left.working.insert(member.host);
+    // A cordoned host may stop at any time after the step.
+    if (hosts.empty() || view.list == nullptr || !view.list->is_cordoned(member.host)) {
+      left.running.insert(member.host);
+      if (view.works(group, member)) left.working.insert(member.host);
+    }
     const ReplicaReport* own = group.report_of(member);
     const bool has_data = own == nullptr ? member.match >= group.goal && !member.is_witness
                                          : own->is_sound && own->last.index >= group.goal;
@@ -137,6 +140,25 @@ Result<std::string> weigh(const ClusterView& view,
     return refusal(name + " would have no working quorum" +
                    (view.has(Code::link_down) ? ", also because links are down. " : ". ") + facts);
   return facts;
+}
+
+/// A host that restarts reads its own files again, and needs a new connection to each other host.
+Result<void> check_stop(const ClusterView& view, const std::set<NodeId>& hosts) {
+  std::string cause;
+  for (const Problem& each : view.problems) {
+    if (each.code == Code::certificate_expired || each.code == Code::certificate_refused ||
+        (each.code == Code::certificates_kept && hosts.contains(each.host)))
+      return refusal("a member that stops could not return. " + each.text);
+    if (cause.empty() && !(each.code == Code::cordoned && hosts.contains(each.host)))
+      cause = " " + each.text;
+  }
+  const auto is_named = [&hosts](const MemberReport& each) { return hosts.contains(each.host); };
+  for (const auto& [id, group] : view.groups) {
+    if (std::ranges::none_of(group.newest.members, is_named)) continue;
+    if (const auto left = weigh(view, id, Step::stop, hosts); !left)
+      return refusal(left.error().message() + cause);
+  }
+  return {};
 }
 
 Result<void> check_survivor(const ClusterView& view, GroupId id, NodeId host) {

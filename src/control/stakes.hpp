@@ -14,12 +14,16 @@ enum class Step : std::uint8_t {
   add_voter,  ///< The host's learner, or a new witness there, begins to vote.
 };
 
-/// Returns a sentence about the voters and copies that remain. Errors: invalid_argument, if the
-/// step would end a working quorum, or give up the newest data that can be reached.
+/// Returns a sentence about the voters and copies that remain. No cordoned voter counts as working.
+/// Errors: invalid_argument, if the step would end a working quorum, or give up the newest data
+/// that can be reached.
 [[nodiscard]] Result<std::string> weigh(const ClusterView& view,
                                         GroupId id,
                                         Step step,
                                         const std::set<NodeId>& hosts);
+/// Checks that the hosts can stop beside those that are cordoned, and can start again. Errors:
+/// invalid_argument.
+[[nodiscard]] Result<void> check_stop(const ClusterView& view, const std::set<NodeId>& hosts);
 /// Checks that the group needs a recovery, and that `host` is its best survivor. Errors:
 /// invalid_argument.
 [[nodiscard]] Result<void> check_survivor(const ClusterView& view, GroupId id, NodeId host);

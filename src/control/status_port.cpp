@@ -27,6 +27,12 @@ HttpResponse response(unsigned status,
       std::string(body)};
 }
 
+/// The reason for a stop can quote the program's exception.
+HttpResponse unanswered(const Error& error) {
+  return response(503,
+                  error == Errc::timed_out ? error.message() + "\n" : "the member has stopped\n");
+}
+
 }  // namespace
 
 Result<void> StatusPort::listen(const config::MemberOptions& member,
@@ -86,7 +92,8 @@ void StatusPort::enqueue(const transport::HttpRequest& request,
                      ? answer(path)
                      : response(405, "this port is read-only\n");
         });
-        std::string text = to_text(made ? *made : response(500, made.error().message()));
+        std::string text =
+            to_text(made ? *made : response(500, "the member has failed to make this page\n"));
         if (method == "HEAD") text.resize(text.find("\r\n\r\n") + 4);
         boost::asio::post(executor_, [client, text = std::move(text)]() mutable {
           if (const auto waiting = client.lock()) waiting->finish(std::move(text));
@@ -103,9 +110,10 @@ HttpResponse StatusPort::answer(const std::string& path) {
   if (path != "/status.json" && path != "/metrics")
     return response(404, "this port serves /, /status.json, /livez, /readyz and /metrics\n");
   if (std::chrono::steady_clock::now() >= fresh_until_) {
-    const auto view = target_.survey(stop_.get_token());
-    surveyed_ = view ? response(200, status_json(*view), "application/json")
-                     : response(503, view.error().message());
+    auto view = target_.survey(stop_.get_token());
+    if (view) view->redact();
+    surveyed_ =
+        view ? response(200, status_json(*view), "application/json") : unanswered(view.error());
     const std::vector failed{Problem{Code::host_failed}};
     gauge_ = view ? problems_gauge(view->problems) + backup_gauge(*view) : problems_gauge(failed);
     fresh_until_ = std::chrono::steady_clock::now() + std::chrono::seconds(1);
@@ -117,8 +125,8 @@ HttpResponse StatusPort::answer(const std::string& path) {
 
 HttpResponse StatusPort::probe(const std::string& path) const {
   const auto own = target_.fetch_report(stop_.get_token());
-  if (!own || own->has_failed)
-    return response(503, (own ? "the member has failed" : own.error().message()) + "\n");
+  if (!own) return unanswered(own.error());
+  if (own->has_failed) return response(503, "the member has failed\n");
   if (path == "/readyz" && own->start) return response(503, own->start->text + "\n");
   return path == "/livez" || still_serves(*own)
              ? response(200, "ok\n")

@@ -2,6 +2,7 @@
 
 #include "raftkit/detail/awaited.hpp"
 
+#include "base/backup_stamp.hpp"
 #include "base/records.hpp"
 #include "control/local_socket.hpp"
 
@@ -60,7 +61,26 @@ Result<ClusterView> Target::survey(const std::stop_token& stop) const {
     if (!view || !view->has(Code::replica_lags) || !detail::sleep_unless(stop, pause)) break;
     view = look(stop, &*view);
   }
+  if (!view || cluster == nullptr) return view;
+  std::vector<NodeId> down;
+  for (const Problem& each : view->problems) {
+    if (each.code == Code::host_unreachable && !view->list->is_in_maintenance(each.host))
+      down.push_back(each.host);
+  }
+  if (!down.empty()) view->forecast = forecast(down, stop);
+  if (view->forecast) view->problems = diagnose(*view);
   return view;
+}
+
+std::optional<placement::Overview> Target::forecast(const std::vector<NodeId>& retired,
+                                                    const std::stop_token& stop) const {
+  placement::ListChange change;
+  for (const NodeId each : retired)
+    change.retired[each] = true;
+  const detail::Awaited<placement::Overview> asked;
+  cluster->forecast(change, {asked, engine->executor()});
+  auto overview = asked.wait(stop, kPeerPatience);
+  return overview ? std::optional(*std::move(overview)) : std::nullopt;
 }
 
 Result<ClusterView> Target::look(const std::stop_token& stop, const ClusterView* earlier) const {
@@ -84,6 +104,8 @@ Result<ClusterView> Target::look(const std::stop_token& stop, const ClusterView*
   view.control = options;
   view.cluster = engine->options().identity.cluster;
   if (cluster != nullptr) view.take(*cluster);
+  if (const auto taken = view.list == nullptr ? std::nullopt : view.list->backed_up_at)
+    view.listed_backup_seconds = std::max(base::unix_seconds_now(), *taken) - *taken;
   view.take(std::move(reports), earlier);
   return view;
 }

@@ -35,6 +35,9 @@ struct Target {
   // These block, and fail if the strand does not answer.
   [[nodiscard]] Result<HostReport> fetch_report(const std::stop_token& stop) const;
   [[nodiscard]] Result<ClusterView> survey(const std::stop_token& stop) const;
+  /// Asks the planner what it would do if these hosts were retired. It needs `cluster`.
+  [[nodiscard]] std::optional<placement::Overview> forecast(const std::vector<NodeId>& retired,
+                                                            const std::stop_token& stop) const;
 
  private:
   [[nodiscard]] Result<ClusterView> look(const std::stop_token& stop,

@@ -43,10 +43,13 @@ Vitals::Vitals(const config::MemberOptions& member, const Sources& sources)
     directories_.push_back(member.data_dir + "/member" + part);
   if (!sources.max_disk_use) directories_.push_back(member.data_dir + "/member/groups");
   if (!member.wal_dir.empty()) directories_.push_back(member.wal_dir);
-  if (!sources.peer_tls.cert_file.empty())
-    peer_tls_.emplace(sources.peer_tls, hosts_with_tls(sources.peer_urls));
+  TlsOptions peers = sources.peer_tls;
+  peers.must_trust_itself = true;
+  if (!peers.cert_file.empty()) peer_tls_.emplace(peers, hosts_with_tls(sources.peer_urls));
   if (!member.status_tls.cert_file.empty())
-    status_tls_.emplace(member.status_tls, std::vector<std::string>());
+    other_tls_.emplace_back(member.status_tls, std::vector<std::string>());
+  for (const TlsOptions& each : sources.other_tls)
+    other_tls_.emplace_back(each, std::vector<std::string>());
 }
 
 Vitals::Time Vitals::now() {
@@ -67,8 +70,10 @@ void Vitals::measure() {
     disks.push_back({space.free_bytes, placement::bytes_to_keep(space, 0, max_disk_use_)});
   }
   auto certificates = peer_tls_ ? peer_tls_->look(now()) : tls::Forecast::Outlook();
-  if (status_tls_ && certificates.unreadable.empty())
-    certificates.unreadable = status_tls_->look(now()).unreadable;
+  for (tls::Forecast& each : other_tls_) {
+    const std::string& failure = each.look(now()).unreadable;
+    if (certificates.unreadable.empty()) certificates.unreadable = failure;
+  }
   const std::lock_guard lock(mutex_);
   if (std::ranges::any_of(disks, is_low) != std::ranges::any_of(disks_, is_low)) low_since_ = now();
   disks_ = std::move(disks);

@@ -23,6 +23,7 @@ class Vitals {
     std::uint32_t program_version = 0;
     /// Set on a placed host, which measures the disk of its groups by itself.
     std::optional<std::uint32_t> max_disk_use = {};
+    std::vector<TlsOptions> other_tls = {};
   };
 
   Vitals(const config::MemberOptions& member, const Sources& sources);
@@ -51,7 +52,7 @@ class Vitals {
 
   std::mutex measuring_;  // guards these two
   std::optional<tls::Forecast> peer_tls_;
-  std::optional<tls::Forecast> status_tls_;
+  std::vector<tls::Forecast> other_tls_;
 
   std::mutex mutex_;  // guards what follows
   std::vector<placement::DiskUse> disks_;

@@ -5,7 +5,7 @@ _raftkit_ctl() {
   COMPREPLY=()
   case $3 in
     -d | --data-dir | -g | --group | --timeout | backup | restore | =) return ;;
-    may-stop | add-* | promote | remove | move-* | repair | drain | *retire | hold-level) [[ $2 = -* ]] || return ;;
+    may-stop | add-* | promote | remove | move-* | repair | drain | *retire | *cordon | hold-level) [[ $2 = -* ]] || return ;;
   esac
   [[ $2 != -* ]] || pattern='--[a-z][a-z-]*'
   mapfile -t COMPREPLY < <(compgen -W "$("$1" --help | grep -o -e "$pattern" | sort -u)" -- "$2")

@@ -56,7 +56,8 @@ void Balancer::consider_claim() {
   const driver::Driver& driver = replica_.driver();
   const auto leader = driver.soft_state().leader;
   const bool is_fit = replica_.is_current(replica_.member()) && driver.is_published() &&
-                      driver.takes_requests() && !context_.is_stopping;
+                      driver.takes_requests() && !context_.is_stopping &&
+                      !context_.leaders.is_cordoned();
   if (!is_fit || !leader || !is_long_heard(*leader) || !ranks_first()) return;
   replica_.notify(*leader, NoticeKind::claim);
   context_.leaders.claimed();

@@ -104,6 +104,7 @@ class Hub {
   /// whose quorum needs this host, but it takes no commands. The log must be a base::ReserveLog.
   void open_reserve() { has_reserve_ = true; }
   [[nodiscard]] Links& links() { return context_.links; }
+  [[nodiscard]] Leaders& leaders() { return context_.leaders; }
   /// Sends `inquire` to all hosts.
   void inquire(const Notice& notice) { context_.links.notify_all(notice); }
 

@@ -55,6 +55,9 @@ class Leaders {
     return group;
   }
   void claimed() { --claims_left_; }
+  /// While it is set, this host claims no group.
+  void set_cordoned(bool is_cordoned) { is_cordoned_ = is_cordoned; }
+  [[nodiscard]] bool is_cordoned() const { return is_cordoned_; }
 
  private:
   [[nodiscard]] std::uint64_t rank(GroupId group, NodeId host) const {
@@ -69,6 +72,7 @@ class Leaders {
   std::list<std::pair<std::uint64_t, GroupId>> claimants_;
   std::size_t claims_left_ = 0;
   std::size_t looks_left_ = 0;
+  bool is_cordoned_ = false;
 };
 
 }  // namespace raftkit::hub

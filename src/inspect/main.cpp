@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
-#include <iomanip>
 #include <iostream>
 #include <string>
 #include <string_view>
@@ -232,12 +231,7 @@ int verify_cluster_backup(const Arguments& arguments, ProgressLine& line) {
     std::cout << '\n';
   } else {
     std::cout << "the backup of a cluster with " << manifest.hashes.size() << " groups\n";
-    if (std::tm parts = {}; manifest.taken) {
-      const auto time = static_cast<std::time_t>(manifest.taken->unix_seconds);
-      (void)gmtime_r(&time, &parts);
-      std::cout << "taken at " << std::put_time(&parts, "%FT%TZ") << " from the cluster "
-                << to_string(manifest.taken->cluster) << '\n';
-    }
+    if (manifest.taken) std::cout << inspect::text_of(*manifest.taken) << '\n';
     for (const std::string& each : damages)
       std::cout << "damaged: " << each << '\n';
     if (damages.empty()) std::cout << "no damage found\n";

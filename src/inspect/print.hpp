@@ -27,6 +27,8 @@ void print_json(std::ostream& out,
                 const placement::Manifest& backup,
                 const std::vector<std::string>& damages);
 
+[[nodiscard]] std::string text_of(const base::BackupStamp& stamp);
+
 /// As both spell it; "unknown" for what a newer release may have written.
 [[nodiscard]] std::string_view name_of(RecordReport::Kind kind);
 [[nodiscard]] std::string_view name_of(EntryType type);

@@ -10,6 +10,12 @@ namespace {
 
 using Json = transport::JsonOutput;
 
+void add_stamp(Json& json, const std::optional<base::BackupStamp>& stamp) {
+  if (!stamp) return;
+  json["unix_seconds"] = stamp->unix_seconds;
+  json["cluster_id"] = to_string(stamp->cluster);
+}
+
 /// Defined after all overloads of json_of(), which it has to see.
 template <class Items>
 Json array_of(const Items& items);
@@ -169,19 +175,17 @@ void print_json(std::ostream& out, const Report& report) {
 }
 
 void print_json(std::ostream& out, const std::string& file, const BackupInfo& backup) {
-  out << transport::json_text({{"file", file},
-                               {"snapshot", json_of(backup.meta)},
-                               {"content_bytes", backup.content_bytes}});
+  Json json = {
+      {"file", file}, {"snapshot", json_of(backup.meta)}, {"content_bytes", backup.content_bytes}};
+  add_stamp(json, base::BackupStamp::of(*backup.meta.membership));
+  out << transport::json_text(json);
 }
 
 void print_json(std::ostream& out,
                 const placement::Manifest& backup,
                 const std::vector<std::string>& damages) {
   transport::JsonOutput json = {{"groups", backup.hashes.size()}, {"damages", damages}};
-  if (backup.taken) {
-    json["unix_seconds"] = backup.taken->unix_seconds;
-    json["cluster_id"] = to_string(backup.taken->cluster);
-  }
+  add_stamp(json, backup.taken);
   out << transport::json_text(json);
 }
 

@@ -1,6 +1,9 @@
 #include <algorithm>
 #include <array>
+#include <ctime>
+#include <iomanip>
 #include <ostream>
+#include <sstream>
 
 #include "raftkit/detail/text.hpp"
 
@@ -289,7 +292,20 @@ void print_text(std::ostream& out, const Report& report) {
 void print_text(std::ostream& out, const std::string& file, const BackupInfo& backup) {
   out << file << "\n  backup at " << to_text(backup.meta.last)
       << "\n  content: " << in_units(backup.content_bytes)
-      << "\n  members at that time: " << to_text(*backup.meta.membership) << "\nno damage found";
+      << "\n  members at that time: " << to_text(*backup.meta.membership) << '\n';
+  if (const auto stamp = base::BackupStamp::of(*backup.meta.membership))
+    out << "  " << text_of(*stamp) << '\n';
+  out << "no damage found";
+}
+
+std::string text_of(const base::BackupStamp& stamp) {
+  const auto time = static_cast<std::time_t>(stamp.unix_seconds);
+  std::tm parts = {};
+  (void)gmtime_r(&time, &parts);
+  std::ostringstream out;
+  out << "taken at " << std::put_time(&parts, "%FT%TZ") << " from the cluster "
+      << to_string(stamp.cluster);
+  return out.str();
 }
 
 }  // namespace raftkit::inspect

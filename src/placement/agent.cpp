@@ -23,9 +23,11 @@ std::uint32_t max_level_of(runtime::Group* group) {
 
 void Agent::carry_out(const Order& order) {
   if (const auto earlier = working_.find(order.group); earlier != working_.end()) {
-    // Only the removal of its learner cuts a move short.
-    if (order.kind != Order::Kind::remove || earlier->second.order.kind != Order::Kind::move)
-      return;
+    // Only the removal of its learner, or a cordon, cuts a move short.
+    const bool is_urgent =
+        order.kind == Order::Kind::remove ||
+        (order.kind == Order::Kind::lead && site_.list().is_cordoned(site_.id()));
+    if (!is_urgent || earlier->second.order.kind != Order::Kind::move) return;
     static_cast<void>(earlier->second.call->finish());
     working_.erase(earlier);
   }
@@ -97,8 +99,10 @@ void Agent::change(runtime::Group& group, const Order& order) {
       hub::member_on(members, order.kind == Order::Kind::lead ? order.to : order.from);
   if (member == nullptr) return done(Errc::peer_not_found);
   if (order.kind == Order::Kind::lead) {
-    return group.ask([to = member->id, done = std::move(done)](driver::Driver& own) mutable {
-      own.offer_leadership(to, std::move(done));
+    return group.ask([to = member->id, must = list.is_cordoned(site_.id()), done = std::move(done)](
+                         driver::Driver& own) mutable {
+      must ? own.transfer_leadership(to, std::move(done))
+           : own.offer_leadership(to, std::move(done));
     });
   }
   if (order.kind != Order::Kind::remove) return done(Errc::not_supported);

@@ -235,9 +235,7 @@ class ClusterBackup {
   }
 
   Result<void> write(Manifest& manifest, const ClusterCut* cut) {
-    const auto now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::seconds(1);
-    manifest.taken = {static_cast<std::uint64_t>(now),
-                      cluster_.engine().options().identity.cluster};
+    manifest.taken = {base::unix_seconds_now(), cluster_.engine().options().identity.cluster};
     for (const auto& each : manifest.hashes) {
       const GroupId group = each.first;
       const auto written = cut != nullptr
@@ -404,7 +402,13 @@ Result<ListedBy> back_up_cluster(Placement& cluster,
                                  const BackupOptions& options,
                                  const std::stop_token& stop) {
   auto listed = ClusterBackup(cluster, directory, options, stop).run();
-  if (listed && !options.may_be_stale) cluster.engine().note_backup();
+  if (listed && !options.may_be_stale) {
+    cluster.engine().note_backup();
+    // The backup is complete, so a failure of this only leaves the earlier time in the status.
+    const detail::Awaited<void> noted;
+    cluster.change({.backed_up_at = base::unix_seconds_now()}, {noted, cluster.executor()});
+    static_cast<void>(noted.wait(stop));
+  }
   if (listed && *listed == ListedBy::this_host)
     cluster.log().log(LogLevel::warn, "backup_list_unconfirmed", kUnconfirmedList);
   return listed;

@@ -9,6 +9,7 @@
 
 #include "raftkit/backup.hpp"
 
+#include "base/backup_stamp.hpp"
 #include "placement/host_list.hpp"
 
 namespace raftkit::placement {
@@ -19,10 +20,7 @@ inline constexpr const char* kManifestName = "/MANIFEST";
 
 /// docs/storage-format.md specifies its text.
 struct Manifest {
-  struct Taken {
-    std::uint64_t unix_seconds = 0;  ///< at which the backup began
-    ClusterId cluster = {};
-  };
+  using Taken = base::BackupStamp;
 
   /// Errors: corrupt_data · not_supported.
   [[nodiscard]] static Result<Manifest> parse(const std::string& given);

@@ -35,13 +35,11 @@ void Coordinator::tick() {
 void Coordinator::poll() {
   const HostListPtr list = site_.shared_list();
   if (list->hosts.empty()) return commit(first_change(site_, new_origin_));
-  if (planned_for_ == nullptr || planned_for_->version != list->version)
-    plan_.overview.waiting.emplace_back("the list of hosts has just changed");
-  // The orders were planned in the previous round, which may have been before the pause.
-  if (list->is_paused) {
-    for (auto& [host, orders] : plan_.orders)
-      std::erase_if(orders, [](const Order& each) { return each.kind != Order::Kind::found; });
-  }
+  if (planned_for_ == nullptr || planned_for_->version != list->version) plan_.overview.outdate();
+  // The orders were planned in the previous round, which may have been before a pause or a cordon.
+  if (planned_for_ != nullptr &&
+      (list->is_paused != planned_for_->is_paused || list->cordons != planned_for_->cordons))
+    plan_.orders.clear();
   planned_for_ = list;
   open_polls_ = list->hosts.size();
   Bytes encoded;
@@ -81,6 +79,7 @@ void Coordinator::decide() {
     if (site_.requests().can_reach(id)) round_.heard.insert(id);
   }
   survey_.take(*planned_for_, std::exchange(round_, {}), site_.rules());
+  surveyed_ = planned_for_;
   // A new coordinator does not know the moves that have just ended, and the free space may not show
   // them yet. If it began moves at once, it could plan too much for one disk.
   std::optional<Rules> cautious;
@@ -96,6 +95,18 @@ void Coordinator::decide() {
   log_news(next);
   plan_ = std::move(next);
   commit(plan_.change);
+}
+
+Result<Overview> Coordinator::forecast(const ListChange& change) const {
+  if (surveyed_ == nullptr) return Errc::no_leader;
+  HostList list = *surveyed_;
+  list.apply({.retired = change.retired, .paused = false});
+  Rules rules = site_.rules();
+  rules.max_moves = survey_.groups.size();
+  rules.is_forecast = true;
+  Overview overview = make_plan(list, survey_, rules).overview;
+  overview.moves.clear();
+  return overview;
 }
 
 void Coordinator::commit(const ListChange& change) {

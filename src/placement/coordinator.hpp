@@ -14,6 +14,9 @@ class Coordinator : public std::enable_shared_from_this<Coordinator> {
 
   void tick();
   [[nodiscard]] Term term() const { return term_; }
+  /// Returns what the last round would have found after the retirements of `change`, without a
+  /// pause or a limit of moves. Errors: no_leader, before the first round.
+  [[nodiscard]] Result<Overview> forecast(const ListChange& change) const;
 
  private:
   void poll();
@@ -26,6 +29,7 @@ class Coordinator : public std::enable_shared_from_this<Coordinator> {
   // A proposal that has timed out may still be committed, so a second one must be the same.
   const std::uint64_t new_origin_ = site_.draw_number() | 1U;
   Survey survey_;
+  HostListPtr surveyed_;  // the list that survey_ belongs to
   Plan plan_;
   HostListPtr planned_for_;
   Survey::Round round_;

@@ -86,7 +86,8 @@ void Founding::wait_for(const std::string& urls) {
                        "host again, so that it joins that cluster"});
   obstacle_ = "this founder waits until the founders at " + urls +
               " have said that they are empty; start them, with the same --initial-cluster, "
-              "--initial-cluster-token, and --initial-backup or seed";
+              "--initial-cluster-token, and --initial-backup or seed. If the cluster runs without "
+              "them, name one of its hosts in --initial-join";
   if (site_.now() >= 3 * site_.timeout_ticks() && std::exchange(logged_, obstacle_) != obstacle_)
     site_.log().log(LogLevel::warn, "founders_missing", obstacle_);
 }

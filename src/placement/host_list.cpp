@@ -35,6 +35,8 @@ void change_hosts(HostList& list, const ListChange& change) {
   for (const NodeId id : change.forgotten) {
     const auto host = list.hosts.extract(id);
     if (host.empty()) continue;
+    for (Cordon& each : list.cordons)
+      std::erase(each.hosts, id);
     if (host.mapped().is_retired) list.departed.push_back(id);
     if (host.mapped().is_founder) list.former_founders[id] = host.mapped().member;
   }
@@ -61,11 +63,23 @@ void change_groups(HostList& list, const ListChange& change) {
   }
 }
 
+void change_cordons(HostList& list, const ListChange& change) {
+  for (const Cordon& each : change.cordoned) {
+    if (!std::ranges::contains(list.cordons, each) && list.objection_to_cordon(each).empty())
+      list.cordons.push_back(each);
+  }
+  std::erase_if(list.cordons, [&change](const Cordon& each) {
+    return each.hosts.empty() || std::ranges::contains(change.uncordoned, each);
+  });
+}
+
 }  // namespace
 
 void HostList::apply(const ListChange& change) {
   change_hosts(*this, change);
   change_groups(*this, change);
+  change_cordons(*this, change);
+  if (change.backed_up_at) backed_up_at = change.backed_up_at;
   origin = change.origin.value_or(origin);
   barred_level = change.barred_level.value_or(barred_level);
   service = change.service.value_or(service);
@@ -95,6 +109,69 @@ std::string HostList::objection_to(const GroupRange& given,
              " does not exist. Start the program with its earlier values";
   }
   return {};
+}
+
+bool HostList::is_cordoned(NodeId host) const {
+  return std::ranges::any_of(
+      cordons, [host](const Cordon& each) { return std::ranges::contains(each.hosts, host); });
+}
+
+std::vector<NodeId> HostList::cordoned() const {
+  std::vector<NodeId> all;
+  for (const Cordon& each : cordons) {
+    for (const NodeId host : each.hosts) {
+      if (!std::ranges::contains(all, host)) all.push_back(host);
+    }
+  }
+  return all;
+}
+
+ListChange HostList::ending(const Cordon& cordon) const {
+  if (std::ranges::contains(cordons, cordon)) return {.uncordoned = {cordon}};
+  ListChange change;
+  for (const Cordon& each : cordons) {
+    Cordon rest = each;
+    if (std::erase_if(rest.hosts,
+                      [&](NodeId host) { return std::ranges::contains(cordon.hosts, host); }) == 0)
+      continue;
+    change.uncordoned.push_back(each);
+    if (!rest.hosts.empty()) change.cordoned.push_back(std::move(rest));
+  }
+  return change;
+}
+
+bool HostList::is_in_maintenance(NodeId host) const {
+  return is_cordoned(host) && !hosts.at(host).is_retired && !hosts.at(host).is_dead;
+}
+
+/// It reads only fields that release 0.8.0 stores too, so that all replicas decide alike.
+std::string HostList::objection_to_cordon(const Cordon& cordon) const {
+  std::vector<NodeId> added;
+  for (const NodeId id : cordon.hosts) {
+    if (is_cordoned(id)) continue;
+    if (!hosts.contains(id)) return "the cluster has no host " + to_string(id);
+    added.push_back(id);
+  }
+  const auto is_added = [&added](NodeId host) { return std::ranges::contains(added, host); };
+  for (const auto& [id, group] : groups) {
+    if (std::ranges::none_of(group.hosts, is_added)) continue;
+    std::string away;
+    std::size_t left = group.hosts.size();
+    for (const NodeId host : group.hosts) {
+      const bool is_dead = hosts.contains(host) && hosts.at(host).is_dead;
+      if (!is_dead && !is_added(host) && !is_cordoned(host)) continue;
+      --left;
+      away += (away.empty() ? "" : ", ") + name_of(host);
+      if (!is_added(host)) away += is_dead ? " (dead)" : " (cordoned)";
+    }
+    if (2 * left <= group.hosts.size())
+      return name_of_group(id) + " would have no quorum without " + away;
+  }
+  return {};
+}
+
+std::string name_of_group(GroupId group) {
+  return group == kHostListGroup ? "the list of hosts" : "group " + std::to_string(group.value);
 }
 
 bool HostList::knows(GroupId group) const {

@@ -92,6 +92,15 @@ struct ServiceMark {
   friend bool operator==(const ServiceMark&, const ServiceMark&) = default;
 };
 
+/// The hosts of one `raftkit-ctl cordon`, in ascending order. Cordons may overlap, so that the end
+/// of one operator's maintenance does not end that of another.
+struct Cordon {
+  std::vector<NodeId> hosts;
+
+  static auto fields(auto& self) { return std::tie(self.hosts); }
+  friend bool operator==(const Cordon&, const Cordon&) = default;
+};
+
 /// A command for the list. Applying it twice does no harm.
 struct ListChange {
   std::vector<ListedHost> described = {};  ///< without an effect on is_retired and is_dead
@@ -109,6 +118,10 @@ struct ListChange {
   std::optional<GroupRange> range = {};
   std::optional<ServiceMark> service = {};
   std::optional<std::uint32_t> level = {};
+  /// Each is without effect unless all cordoned hosts could then stop together.
+  std::vector<Cordon> cordoned = {};
+  std::vector<Cordon> uncordoned = {};
+  std::optional<std::uint64_t> backed_up_at = {};
 
   /// Returns the change that holds the level, or that releases it.
   [[nodiscard]] static ListChange holding(std::optional<std::uint32_t> held) {
@@ -130,7 +143,10 @@ struct ListChange {
                     self.barred_level,
                     self.range,
                     self.service,
-                    self.level);
+                    self.level,
+                    self.cordoned,
+                    self.uncordoned,
+                    self.backed_up_at);
   }
 };
 
@@ -151,8 +167,20 @@ struct HostList {
   ServiceMark service = {};
   /// No group rises above it. It never falls, and is empty until a coordinator has seen a replica.
   std::optional<std::uint32_t> level = {};
+  std::vector<Cordon> cordons = {};                ///< the oldest first
+  std::optional<std::uint64_t> backed_up_at = {};  ///< the Unix time of the last backup
 
   void apply(const ListChange& change);
+  [[nodiscard]] bool is_cordoned(NodeId host) const;
+  /// Returns whether the host keeps its replicas, however long it is down.
+  [[nodiscard]] bool is_in_maintenance(NodeId host) const;
+  /// Returns the cordoned hosts, in the order in which they were cordoned.
+  [[nodiscard]] std::vector<NodeId> cordoned() const;
+  /// Returns why the list refuses the cordon, or an empty text.
+  [[nodiscard]] std::string objection_to_cordon(const Cordon& cordon) const;
+  /// Returns the change that ends this very cordon. If there is none, it takes the hosts out of
+  /// all.
+  [[nodiscard]] ListChange ending(const Cordon& cordon) const;
   [[nodiscard]] std::optional<GroupRange> fixed_range() const {
     return range && range->count > 0 ? range : std::nullopt;
   }
@@ -180,10 +208,15 @@ struct HostList {
                     self.barred_level,
                     self.range,
                     self.service,
-                    self.level);
+                    self.level,
+                    self.cordons,
+                    self.backed_up_at);
   }
 };
 using HostListPtr = std::shared_ptr<const HostList>;
+
+/// Returns "group 7" or "the list of hosts".
+[[nodiscard]] std::string name_of_group(GroupId group);
 
 /// The list's group has this level, so that a host of 0.5.0 applies none of it to a state machine
 /// of the application.

@@ -155,8 +155,9 @@ struct Obstacle {
     host_avoided,
     other_groups,
     files_set_aside,
-    no_host,  ///< for a replica that leaves `host`, or for an additional one if that is 0
-    no_room,  ///< likewise
+    no_host,     ///< for a replica that leaves `host`, or for an additional one if that is 0
+    no_room,     ///< likewise
+    no_machine,  ///< likewise
   };
 
   Kind kind = Kind::known;
@@ -175,11 +176,18 @@ struct Overview {
   std::vector<ShownMove> moves = {};
   std::vector<std::string> waiting = {};
   std::vector<NodeId> with_other_groups =
-      {};                                ///< hosts with replicas of groups that are not listed
-  bool unused = false;                   ///< It keeps the numbers of the later fields.
-  std::vector<Obstacle> obstacles = {};  ///< those of `waiting` that last
-  bool marks_obstacles = false;          ///< Always set, because release 0.8.0 reads it.
+      {};                                     ///< hosts with replicas of groups that are not listed
+  bool unused = false;                        ///< It keeps the numbers of the later fields.
+  std::vector<Obstacle> obstacles = {};       ///< those of `waiting` that last
+  bool marks_obstacles = false;               ///< Always set, because release 0.8.0 reads it.
+  std::vector<NodeId> may_stop = {};          ///< the cordoned hosts that no group needs
+  std::map<NodeId, std::string> needed = {};  ///< the other cordoned hosts, with the reasons
 
+  /// Says that the overview was made for an older list.
+  void outdate() {
+    waiting.emplace_back("the list of hosts has just changed");
+    may_stop.clear();
+  }
   void add(Obstacle obstacle) {
     waiting.push_back(obstacle.sentence);
     obstacles.push_back(std::move(obstacle));
@@ -192,7 +200,9 @@ struct Overview {
                     self.with_other_groups,
                     self.unused,
                     self.obstacles,
-                    self.marks_obstacles);
+                    self.marks_obstacles,
+                    self.may_stop,
+                    self.needed);
   }
 };
 

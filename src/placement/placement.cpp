@@ -27,6 +27,13 @@ Result<void> check_effect(const ListChange& change, const HostList& list) {
     if (!list.hosts.contains(id))
       return Error(Errc::peer_not_found, "the cluster has no host " + to_string(id));
   }
+  for (const Cordon& each : change.cordoned) {
+    if (std::ranges::contains(list.cordons, each)) continue;
+    const std::string why = list.objection_to_cordon(each);
+    return Error(Errc::invalid_argument,
+                 "nothing is cordoned, because " +
+                     (why.empty() ? "another command has changed the cordons: try again" : why));
+  }
   return {};
 }
 
@@ -77,8 +84,15 @@ void Placement::start() {
   watches_.serve();
   streams_.serve();
   kept_cuts_.serve();
-  site_.requests().serve(
-      Topic::poll, [this](NodeId, const Bytes& request, Reply reply) { reply(on_poll(request)); });
+  site_.requests().serve(Topic::poll, [this](NodeId from, const Bytes& request, Reply reply) {
+    reply(on_poll(from, request));
+  });
+  site_.requests().serve(Topic::forecast, [this](NodeId, const Bytes& request, Reply reply) {
+    const auto change = base::decode_record<ListChange>(request);
+    if (!change || coordinator_ == nullptr) return reply(Errc::no_leader);
+    const auto overview = coordinator_->forecast(*change);
+    reply(overview ? Result<Bytes>(base::encode_record(*overview)) : overview.error());
+  });
   site_.requests().serve(Topic::host_list, [this](NodeId, const Bytes& request, Reply reply) {
     const auto known = base::decode_record<EntryId>(request);
     reply(known && *known < site_.list().version && !site_.is_impostor()
@@ -160,14 +174,20 @@ void Placement::tick() {
   if (site_.list().is_begun && !is_enlisting_ && !site_.is_impostor()) enlist();
 }
 
-Result<Bytes> Placement::on_poll(const Bytes& request) {
-  const auto poll = base::decode_record<Poll>(request);
+Result<Bytes> Placement::on_poll(NodeId coordinator, const Bytes& request) {
+  auto poll = base::decode_record<Poll>(request);
   if (!poll) return poll.error();
   // The report tells a coordinator that a recovery has left behind about the newer list.
   if (driver::era_of(poll->list_version.term) < driver::era_of(site_.list().version.term))
     return base::encode_record(agent_.make_report());
   polled_at_ = site_.now();
+  polled_by_ = coordinator;
+  polled_for_ = poll->list_version;
   site_.on_polled(*poll);
+  if (site_.list().version > polled_for_) {
+    poll->orders.clear();
+    poll->overview.outdate();
+  }
   for (const Order& order : poll->orders) {
     if (!site_.is_impostor()) agent_.carry_out(order);
   }
@@ -182,13 +202,11 @@ Result<Bytes> Placement::on_poll(const Bytes& request) {
 /// The routes then work even while the list has no quorum.
 void Placement::seek_list() {
   Overview own;
-  if (founding_.obstacle().empty()) {
-    own.waiting.emplace_back(
-        "no coordinator polls this host; it is founding, joining or cut off, or the list of hosts "
-        "has no quorum");
-  } else {
+  own.waiting.emplace_back(
+      "no coordinator polls this host; it is founding, joining or cut off, or the list of hosts "
+      "has no quorum");
+  if (!founding_.obstacle().empty())
     own.add({Obstacle::Kind::founders_missing, founding_.obstacle()});
-  }
   publish(own);
   site_.read_list(Site::Freshness::local, [](bool) {});
   site_.search();
@@ -249,10 +267,9 @@ void Placement::change(const ListChange& change, detail::Completion<Result<void>
                   site_.back_in_strand<Result<Bytes>>([this, change, done = std::move(done)](
                                                           const Result<Bytes>& list) mutable {
                     site_.adopt(list);
-                    publish({shown_.leaders,
-                             shown_.moves,
-                             {"the list of hosts has just changed"},
-                             shown_.with_other_groups});
+                    Overview last{shown_.leaders, shown_.moves, {}, shown_.with_other_groups};
+                    last.outdate();
+                    if (site_.list().version > polled_for_) publish(last);
                     done(list ? check_effect(change, site_.list()) : Error(Errc::commit_unknown));
                   }));
   };
@@ -260,6 +277,19 @@ void Placement::change(const ListChange& change, detail::Completion<Result<void>
   auto committed = site_.back_in_strand<error_code, ProposeResult>(std::move(fetch_list));
   command.empty() ? committed({}, {})
                   : router_.propose(kHostListGroup, command, options, std::move(committed));
+}
+
+void Placement::forecast(const ListChange& change, detail::Completion<Result<Overview>> done) {
+  site_.in_strand([this, request = base::encode_record(change), done = std::move(done)]() mutable {
+    if (!polled_at_ || site_.is_stopping()) return done(Errc::no_leader);
+    site_.requests().ask(polled_by_,
+                         Topic::forecast,
+                         request,
+                         site_.timeout_ticks(),
+                         [done = std::move(done)](const Result<Bytes>& reply) mutable {
+                           done(base::decode_record<Overview>(reply));
+                         });
+  });
 }
 
 void Placement::cut(std::set<GroupId> groups, CutOrders::Done done) {
@@ -389,7 +419,8 @@ ClusterStatus Placement::status() const {
                             host.is_retired,
                             !replicas.contains(id),
                             replicas[id],
-                            overview.leaders[id]});
+                            overview.leaders[id],
+                            list->is_cordoned(id)});
   }
   return status;
 }

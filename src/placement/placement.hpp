@@ -37,6 +37,8 @@ class Placement final : public runtime::HostLayer {
   void watch(runtime::WatchCall call, std::chrono::milliseconds retry_for);
   /// Commits the change, and completes when this host knows the new list.
   void change(const ListChange& change, detail::Completion<Result<void>> done);
+  /// Gives Coordinator::forecast(). Errors: not_supported, from a coordinator of 0.8.0 · others.
+  void forecast(const ListChange& change, detail::Completion<Result<Overview>> done);
   /// Has the cluster store or release a hold, and repeats that until it has succeeded.
   void hold_level(std::optional<std::uint32_t> level);
   /// Tries once to cut these groups at one instant. fetch() gives their states.
@@ -79,7 +81,7 @@ class Placement final : public runtime::HostLayer {
                                               std::uint64_t founding_digest) const override;
 
   void start();
-  [[nodiscard]] Result<Bytes> on_poll(const Bytes& request);
+  [[nodiscard]] Result<Bytes> on_poll(NodeId coordinator, const Bytes& request);
   [[nodiscard]] Result<std::vector<Member>> hosts_of(GroupId group, NodeId leader);
   void seek_list();
   void enlist();
@@ -99,6 +101,8 @@ class Placement final : public runtime::HostLayer {
   Sweeper sweeper_{site_, disk_};
   std::shared_ptr<Coordinator> coordinator_;
   std::optional<std::uint64_t> polled_at_;
+  NodeId polled_by_;
+  EntryId polled_for_;                     // the version of the list in that poll
   std::optional<ListChange> wanted_hold_;  // until it is sent
   bool is_storing_hold_ = false;
   std::uint64_t stop_deadline_ = 0;

@@ -14,9 +14,7 @@ namespace {
 using enum Obstacle::Kind;
 
 std::string sentence_about(const std::set<GroupId>& groups, const std::string& reason) {
-  const GroupId first = *groups.begin();
-  std::string text =
-      first == kHostListGroup ? "the list of hosts" : "group " + std::to_string(first.value);
+  std::string text = name_of_group(*groups.begin());
   if (groups.size() > 1) text += " and " + std::to_string(groups.size() - 1) + " more";
   return text + ": " + reason;
 }
@@ -58,6 +56,7 @@ Plan Planner::run() && {
     if (list_.is_begun && group.stage == Stage::wanted && !plan_.change.placed.contains(id))
       choose_founders(id, group);
   }
+  if (!cordoned_.empty()) review_cordons();
   if (list_.is_begun && may_move()) {
     // Without a quorum for the list, nothing else could be mended.
     std::stable_partition(groups_.begin(), groups_.end(), [](const Group& each) {
@@ -65,24 +64,31 @@ Plan Planner::run() && {
     });
     // All steps share max_moves. Each step sees all groups before the next step begins, so that a
     // less urgent move cannot take the turn of a group that lacks a replica.
-    for (const auto step :
-         {&Planner::continue_move, &Planner::heal, &Planner::vacate, &Planner::shed}) {
+    for (const auto step : {&Planner::continue_move,
+                            &Planner::heal,
+                            &Planner::regain_quorum,
+                            &Planner::vacate,
+                            &Planner::shed}) {
       for (Group& group : groups_)
         (this->*step)(group);
     }
-    for (const NodeId host : active_)
-      relieve(host);
-    const std::size_t zones = spread_.count_zones(targets_);
-    const std::size_t kernels = spread_.count_kernels(targets_);
-    for (Group& group : groups_)
-      separate(group, zones, kernels);
-    for (Hosts takers = targets_; is_calm_ && may_begin_move() && even_out_one(takers);) {
-    }
-    if (rules_.balances_leaders) even_out_leaders();
+    if (!rules_.is_forecast) improve();
   }
   if (lacks_room_) name_files_set_aside();
   describe_waits();
   return std::move(plan_);
+}
+
+void Planner::improve() {
+  for (const NodeId host : active_)
+    relieve(host);
+  const std::size_t zones = spread_.count_zones(targets_);
+  const std::size_t kernels = spread_.count_kernels(targets_);
+  for (Group& group : groups_)
+    separate(group, zones, kernels);
+  for (Hosts takers = targets_; is_calm_ && may_begin_move() && even_out_one(takers);) {
+  }
+  if (rules_.balances_leaders) even_out_leaders();
 }
 
 // --- the hosts
@@ -153,7 +159,7 @@ void Planner::review_host(NodeId id, const ListedHost& listed) {
   const bool is_active = !listed.is_retired && !listed.is_dead;
   const bool is_steady = survey_.now >= seen.missed_at + rules_.steady_ticks;
   if (is_active) active_.push_back(id);
-  is_calm_ = is_calm_ && (is_steady || !is_active);
+  is_calm_ = is_calm_ && (!is_active || (is_steady && !list_.is_cordoned(id)));
   seen.report ? review_report(id, listed, *seen.report) : review_absence(id, listed);
 }
 
@@ -168,14 +174,18 @@ void Planner::review_absence(NodeId id, const ListedHost& listed) {
   const bool is_relisted = seen.replaced_at &&
                            survey_.now >= *seen.replaced_at + rules_.steady_ticks &&
                            !is_among_founders(id);
-  if ((silence >= rules_.grace_ticks || is_succeeded) && !listed.is_dead)
-    plan_.change.dead[id] = true;
+  const bool is_overdue =
+      std::min(silence, survey_.now - seen.excused_at.value_or(0)) >= rules_.grace_ticks;
+  if ((is_overdue || is_succeeded) && !listed.is_dead) plan_.change.dead[id] = true;
   if (is_relisted && listed.is_retired) plan_.change.retired[id] = false;
   if ((listed.is_dead && !used_.contains(id)) || is_relisted) plan_.change.forgotten.push_back(id);
-  if (used_.contains(id) && !listed.is_retired && !is_succeeded) missing_.push_back(id);
+  const bool is_excused = list_.is_in_maintenance(id);
+  if (used_.contains(id) && !listed.is_retired && !is_succeeded && !is_excused)
+    missing_.push_back(id);
   if (listed.is_retired || listed.is_dead) return;
   are_hosts_known_ = are_hosts_known_ && silence >= rules_.steady_ticks;
   if (seen.replaced_at) return say(id, " has another data directory, and gets new replicas");
+  if (is_excused) return say(id, " is cordoned, and keeps its replicas while it is down", known);
   if (silence > 0)
     return say(id, " is unreachable, and is replaced when replace_after has passed", known);
   say(id, " does not report; if it runs, check that it has PlacementOptions", host_does_not_report);
@@ -223,6 +233,7 @@ void Planner::review_report(NodeId id, const ListedHost& listed, const HostRepor
     return plan_.change.described.push_back(given);
   }
   if (listed.is_retired || listed.is_dead) return;
+  if (list_.is_cordoned(id)) return say(id, " is cordoned, and gets no replicas", known);
   if (!report.can_take) return say(id, " is full or failing, and gets no replicas", known);
   if (std::ranges::any_of(survey_.hosts.at(id).failed_at,
                           [this](const auto& each) { return is_recent(each.second); })) {
@@ -335,7 +346,8 @@ void Planner::track(GroupId id, const Survey::Group& seen, const Hosts& voters) 
   groups_.push_back(std::move(group));
 }
 
-/// A founder that is down may be chosen, provided that the others are a quorum without it.
+/// A founder that is down or cordoned may be chosen, provided that the others are a quorum without
+/// it.
 void Planner::choose_founders(GroupId id, ListedGroup group) {
   wait(id,
        "the founding needs enough hosts that report, and that have the backup or the seed if there "
@@ -361,7 +373,9 @@ void Planner::choose_founders(GroupId id, ListedGroup group) {
   };
   const std::size_t running = choose_from(ready);
   Hosts absent = active_;
-  std::erase_if(absent, [this](NodeId host) { return survey_.hosts.at(host).report.has_value(); });
+  std::erase_if(absent, [this](NodeId host) {
+    return survey_.hosts.at(host).report && !list_.is_cordoned(host);
+  });
   if (2 * running <= choose_from(absent)) return;
   for (const NodeId host : group.hosts) {
     ++spread_.load[host];
@@ -405,8 +419,10 @@ void Planner::describe_waits() {
   plan_.overview.marks_obstacles = true;
   for (const auto& [cause, groups] : without_target_) {
     const auto& [kind, from] = cause;
-    const char* const reason = kind == no_room ? "no host has room for a replica; add a host"
-                                               : "no host can take a replica; add a host";
+    const char* reason = "no host can take a replica; add a host";
+    if (kind == no_room) reason = "no host has room for a replica; add a host";
+    if (kind == no_machine)
+      reason = "each spare host shares its machine with a replica; add a host on another machine";
     plan_.overview.add(
         {kind, sentence_about(groups, reason), from, {groups.begin(), groups.end()}});
   }

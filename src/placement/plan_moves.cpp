@@ -131,7 +131,11 @@ void Planner::heal(Group& group) {
       return replace(group, host);
   }
   if (group.voters.size() < wanted(group.id)) return replace(group, {});
-  if (!group.is_whole && missing_.empty()) wait(group.id, "a replica does not work, or lags");
+  const auto is_in_order = [this](const SeenMember& each) {
+    return each.is_current() || list_.is_in_maintenance(each.host);
+  };
+  if (missing_.empty() && !std::ranges::all_of(group.seen->led.members, is_in_order))
+    wait(group.id, "a replica does not work, or lags");
 }
 
 void Planner::vacate(Group& group) {
@@ -141,8 +145,9 @@ void Planner::vacate(Group& group) {
 }
 
 void Planner::replace(Group& group, NodeId from) {
-  const auto stays = [from](const SeenMember& each) {
-    return each.host != from && each.is_current() && !each.is_witness;
+  const auto stays = [&](const SeenMember& each) {
+    return each.host != from && each.is_current() && !each.is_witness &&
+           !list_.is_cordoned(each.host);
   };
   if (from != NodeId{0} &&
       std::cmp_greater_equal(std::ranges::count_if(group.seen->led.members, stays),
@@ -168,7 +173,8 @@ void Planner::replace(Group& group, NodeId from) {
 void Planner::explain_lack_of_target(const Group& group, NodeId from) {
   lacks_room_ = true;
   if (target_for(group, from, targets_) != NodeId{0}) {
-    if (room_.has_moves()) return wait(group.id, "other moves must end first");
+    if (room_.has_moves() && !rules_.is_forecast)
+      return wait(group.id, "other moves must end first");
     without_target_[{Obstacle::Kind::no_room, from}].insert(group.id);
     return;
   }
@@ -178,8 +184,14 @@ void Planner::explain_lack_of_target(const Group& group, NodeId from) {
   };
   if (std::ranges::any_of(targets_, has_old_replica))
     return wait(group.id, "an old replica has yet to be erased");
+  const Hosts others = without(group.voters, from);
+  const bool clashes = std::ranges::any_of(targets_, [&](NodeId host) {
+    return !std::ranges::contains(group.voters, host) &&
+           spread_.crowding(host, others) >= Spread::kClash;
+  });
+  using enum Obstacle::Kind;
   if (group.id != kHostListGroup || from != NodeId{0})
-    without_target_[{Obstacle::Kind::no_host, from}].insert(group.id);
+    without_target_[{clashes ? no_machine : no_host, from}].insert(group.id);
 }
 
 /// It prefers the smallest replica that suffices, and otherwise the largest.
@@ -322,7 +334,7 @@ void Planner::even_out_leaders() {
     const Survey::Host& host = survey_.hosts.at(each.host);
     return each.works && !each.is_poor_successor && !each.is_witness &&
            survey_.now >= host.missed_at + rules_.steady_ticks && host.report.value().can_take &&
-           !list_.hosts.at(each.host).is_retired;
+           !list_.hosts.at(each.host).is_retired && !list_.is_cordoned(each.host);
   };
   // The leader counts do not show a transfer that is under way, so planning from them could take
   // too many leaders from one host.

@@ -29,6 +29,7 @@ class Planner {
   };
 
   // plan.cpp: the hosts, and the founding of groups
+  void improve();
   void review_origin();
   void review_range();
   void review_level();
@@ -82,9 +83,19 @@ class Planner {
   }
   [[nodiscard]] bool may_begin_move() const { return used_slots_ < rules_.max_moves; }
 
+  // plan_cordons.cpp
+  void lead_elsewhere(Group& group, std::map<NodeId, std::uint64_t>& leaders);
+  void regain_quorum(Group& group);
+  void review_cordons();
+  /// Returns the cordoned hosts that have a replica of the group, or may be getting one.
+  [[nodiscard]] Hosts cordoned_in(GroupId id, const Survey::Group& seen) const;
+  /// Returns why the group needs those, or null.
+  [[nodiscard]] const char* need_of(const Survey::Group& seen) const;
+
   const HostList& list_;
   const Survey& survey_;
   const Rules& rules_;
+  const Hosts cordoned_ = list_.cordoned();
   Plan plan_;
   Spread spread_{list_};
   Room room_{survey_};
@@ -94,9 +105,9 @@ class Planner {
   Hosts avoided_;                // They would be targets, but a move to them has failed.
   Hosts missing_;                // They have replicas, are not retired, and do not report.
   bool are_hosts_known_ = true;  // Each host has reported, or has had its time.
-  bool is_calm_ = true;          // All active hosts have been reporting for a while.
-  std::size_t used_slots_ = 0;   // by the moves that make progress
-  bool lacks_room_ = false;      // for a replica that must move
+  bool is_calm_ = true;  // All active hosts have been reporting for a while, and none is cordoned.
+  std::size_t used_slots_ = 0;  // by the moves that make progress
+  bool lacks_room_ = false;     // for a replica that must move
   std::vector<Group> groups_;
   std::map<std::string, std::set<GroupId>> waiting_;
   std::map<std::pair<Obstacle::Kind, NodeId>, std::set<GroupId>> without_target_;

@@ -165,6 +165,7 @@ void Site::adopt(const Result<Bytes>& encoded) {
   if (!verdict.takes_list) return;
   if (verdict.takes_origin) store_origin(list->origin);
   list_ = std::make_shared<const HostList>(*std::move(list));
+  engine_.hub().leaders().set_cordoned(list_->is_cordoned(id()));
   objection_ = list_->is_begun ? list_->objection_to(rules_.range, stored_range_) : "";
   connect();
   follow_held_level();

@@ -25,6 +25,7 @@ void Survey::take(const HostList& list, Round round, const Rules& rules) {
     if (!is_impostor && (has_reported || round.heard.contains(id))) host.heard_at = now;
     const bool is_replaced = standing == Belonging::Standing::replaced;
     host.replaced_at = is_replaced ? std::optional(host.replaced_at.value_or(now)) : std::nullopt;
+    if (list.is_in_maintenance(id)) host.excused_at = now;
     host.report.reset();
     if (has_reported && !is_impostor) {
       take_report(id, host.report.emplace(std::move(report->second)));
@@ -97,6 +98,7 @@ void Survey::note_member(GroupId group, const SeenMember& member, std::uint64_t 
   }
   if (!hosts.contains(member.host)) return;
   const std::optional<HostReport>& report = hosts.at(member.host).report;
+  if (!report && hosts.at(member.host).excused_at == now) return;
   // A long command keeps all replicas busy alike, and a new one would be no faster.
   const bool are_all_busy = report && report->can_take &&
                             std::ranges::none_of(groups.at(group).led.members, &SeenMember::works);

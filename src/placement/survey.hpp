@@ -17,6 +17,7 @@ struct Rules {
   std::uint64_t steady_ticks = 0;
   bool balances_leaders = true;
   GroupRange range = {};
+  bool is_forecast = false;  ///< It plans only what must move, and as if that had happened at once.
 };
 
 /// All times are ticks of the coordinator's clock. A new coordinator starts with a new survey, so
@@ -29,6 +30,8 @@ struct Survey {
     std::map<GroupId, std::uint64_t> failed_at = {};  ///< when a move to it was last called off
     /// Since then it has answered from another data directory of this cluster.
     std::optional<std::uint64_t> replaced_at = {};
+    /// The last round in which it was in maintenance. Its absence counts only from then on.
+    std::optional<std::uint64_t> excused_at = {};
   };
   struct Group {
     NodeId leader;

@@ -1,5 +1,5 @@
 # This target also has the placement and the diagnosis of a cluster, which both the assembly and the simulator run.
-set(placement agent belonging founding coordinator cut_keeper cut_orders disk_watch host_list local_calls placement plan plan_moves room router site spread
+set(placement agent belonging founding coordinator cut_keeper cut_orders disk_watch host_list local_calls placement plan plan_cordons plan_moves room router site spread
               state_streams survey sweeper watches way)
 list(TRANSFORM placement REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/placement/\\0.cpp")
 set(control cluster_view problem_kinds problems remedies report stakes)

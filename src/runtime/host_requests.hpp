@@ -31,6 +31,7 @@ enum class Topic : std::uint8_t {
   cut = 11,
   verdict = 12,
   withdrawal = 13,
+  forecast = 14,
 };
 
 /// The room that a request or a reply needs in a message beside its payload.

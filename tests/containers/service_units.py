@@ -91,9 +91,9 @@ def try_units(hosts: list[containers.Host]) -> None:
     for host in hosts:
         run(host, "install -m 600 renewed.pem /etc/word-count/peer.pem")
         run(host, pages.blocks("docs/operating/deployment.md")["check the certificate"])
-        run(host, f"{TOOL} may-stop && systemctl stop word-count")
+        run(host, f"{TOOL} cordon && systemctl stop word-count")
         expect(f"{show(host, 'Result')} {show(host, 'ExecMainCode')} {show(host, 'ExecMainStatus')}", "success 1 0")
-        run(host, "systemctl start word-count")
+        run(host, f"systemctl start word-count && {TOOL} uncordon")
     expect(run(first, f"{TOOL} wait"), "All is well with 3 hosts")
     restore(hosts)
 

@@ -128,6 +128,8 @@ def a_member_without_a_quorum_keeps_the_backup(machines: Machines) -> None:
     found(machines, ["m1", "m2", "m3"])
     backup = machines.home / "backup"
     succeed(machines, "m1", "backup", str(backup))
+    said = subprocess.check_output([pathlib.Path(machines.tool).with_name("raftkit-inspect"), backup], text=True)
+    assert re.search(rf"taken at {time.gmtime().tm_year}-\S+Z from the cluster {status(machines, 'm1')['cluster_id']}", said), said
     saved = backup.stat().st_ino
     kill(machines, "m2", "m3")
     notice(machines, "m1", "no_quorum")
@@ -205,6 +207,10 @@ def an_old_backup_is_a_warning_until_the_next_one(machines: Machines) -> None:
     until(lambda: [each["code"] for each in status(machines, "h1")["details"]] == ["backup_old"], "h1 finds the backup old")
     succeed(machines, "h1", "wait")
     assert re.search(r"^raftkit_last_backup_age_seconds [1-9]", until_metrics(machines, "h1", "last_backup"), re.MULTILINE)
+    kill(machines, "h2")
+    assert int(status(machines, "h1")["backup_seconds"]) >= 3
+    serve(machines, "h2")
+    assert "backup_old" in succeed(machines, "h2", "wait")
     until(lambda: succeed(machines, "h3", "backup", f"{machines.home}/saved", "--yes") and status(machines, "h1")["ok"], "a new backup ends the warning")
 
 
@@ -212,6 +218,7 @@ def a_dead_host_is_replaced_as_advised(machines: Machines) -> None:
     found(machines, ["h1", "h2", "h3"])
     assert machines.ask(1, "3") == "3"
     kill(machines, "h2")
+    until(lambda: "No other host can" in notice(machines, "h1", "host_unreachable")["remedy"], "the planner finds no spare host")
     problem = notice(machines, "h1", "host_unreachable")
     assert not problem["command"], problem
     serve(machines, "h4", re.search(r"--initial-join=\S*\d", problem["remedy"])[0])
@@ -271,6 +278,7 @@ def a_wiped_host_returns_under_its_name(machines: Machines) -> None:
     shutil.rmtree(machines.home / "h2")
     serve(machines, "h2", f"--initial-join={machines.url('h1')}")
     until(lambda: len(status(machines, "h1")["hosts"]) == 4, "the new h2 has joined")
+    until(lambda: notice(machines, "h1", "host_unreachable")["command"], "the status advises a command")
     follow(machines, notice(machines, "h1", "host_unreachable"))
     heal(machines, "h1")
 

@@ -4,6 +4,7 @@
 usage: runbooks.py TOOL PROGRAM PORT members|hosts     PROGRAM is the README's example, or the sharded word count
 """
 import re
+import signal
 import sys
 
 from machines import PATIENCE, Machines, until  # It makes harness importable.
@@ -11,7 +12,7 @@ from harness import pages
 
 # Each runbook begins with the cluster that the one before it has left.
 ORDER = {"members": ["grow", "leader", "restart", "replace", "backup", "recover", "level"],
-         "hosts": ["grow", "move", "retire", "remove-group", "backup", "recover"]}
+         "hosts": ["grow", "maintain", "move", "retire", "remove-group", "backup", "recover"]}
 BLOCKS = {title: text for page in ("runbooks", "backup", "upgrade") for title, text in pages.blocks(f"docs/operating/{page}.md").items()}
 
 
@@ -37,7 +38,7 @@ def carry_out(machines: Machines, block: str) -> list[str]:
         if program == "poweroff":
             machines.kill(int(name[-1]))
         elif program == "serve":
-            assert machines.process(name) is None or machines.process(name).wait(PATIENCE) == 1
+            assert machines.process(name) is None or machines.process(name).wait(PATIENCE) in (1, -signal.SIGKILL)
             machines.serve(name, "--heartbeat-interval=50", "--election-timeout=500", *words)
             started.append(name)
         else:
@@ -54,7 +55,7 @@ def main() -> None:
                 print("word", file=machines.process("h1").stdin, flush=True)
             counts += [machines.process(name).stdout.readline().strip() for name in (["h1"] if kind == "hosts" else started)]
         # The README's example counts once at each start. The restored and the recovered member both go on from 4.
-        assert counts == list("123456" if kind == "hosts" else "123455"), counts
+        assert counts == list("1234567" if kind == "hosts" else "123455"), counts
 
 
 if __name__ == "__main__":

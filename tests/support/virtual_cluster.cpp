@@ -173,6 +173,7 @@ placement::Setup VirtualHost::make_setup() {
                                 1 << 20,
                                 std::vector<std::uint64_t>(groups.size(), 1'000)};
   };
+  setup.balances_leaders = !cluster_.host_options.rank;
   setup.kernel = kernel;
   setup.service = setup.proven = service;
   setup.given_token = given_token;
@@ -208,7 +209,7 @@ VirtualHost& VirtualHost::start() {
   };
   parts.tune_group = [tune = cluster_.tune](GroupId, NodeOptions& node) { tune(node); };
   if (cluster_.placement) {  // as launch_host() does
-    options.balance_leaders = false;
+    options.balance_leaders = options.balance_leaders && options.rank;
     options.restart_pause = placement::kRestartPause;
     placement::Placement::prepare(parts);
   }

@@ -164,7 +164,7 @@ class Server {
 
   Result<std::unique_ptr<raftkit::StateMachine>> open_state(
       const raftkit::StateMachineHome& home) try {
-    disk_reserve().release_if_full();
+    disk_reserve().renew();
     mvcc::StoreOptions options;
     options.directory = home.directory;
     options.quota_bytes = quota_bytes(options_);
@@ -409,6 +409,9 @@ raftkit::LaunchOptions common_launch_options(const ServerOptions& options,
   launch.member = options.member;
   launch.member.peer_tls.options.expiry_sink =
       raftkit::make_expiry_sink(metrics, "kvstore", "peer");
+  if (!options.member.witness && !options.client_tls.options.cert_file.empty() &&
+      std::ranges::any_of(options.listen_client_urls, &raftkit::config::Url::is_encrypted))
+    launch.control.watched_tls = {options.client_tls.options};
   launch.attributes[kLevelAttribute] = std::to_string(number_of(kLastAttributeLevel));
   launch.program_version = number_of(kNewestLevel);
   if (launch.member.program_name.empty()) launch.member.program_name = "kvstore";

@@ -53,6 +53,60 @@ TEST_CASE("A host that the list lacks is no member, but only once the list has b
   CHECK(view.has(Code::not_a_member) == is_begun);
 }
 
+TEST_CASE(
+    "A list that has not begun is a problem, and a host that has yet to get the list is not") {
+  const auto [is_begun, has_list] =
+      GENERATE(table<bool, bool>({{false, true}, {true, true}, {false, false}}));
+  ClusterView view = Members(1).view();
+  view.groups[kHostListGroup] = view.groups.at({});
+  view.placement.emplace();
+  placement::HostList list;
+  list.is_begun = is_begun;
+  if (has_list) list.hosts[kOne] = {};
+  view.list = std::make_shared<const placement::HostList>(list);
+
+  view.problems = diagnose(view);
+
+  CHECK(view.has(Code::not_begun) == (has_list && !is_begun));
+}
+
+TEST_CASE("The status promises to replace a host only if the planner would") {
+  Members members(3);
+  members.kill(kTwo);
+  ClusterView view = members.view();
+  view.groups[kHostListGroup] = view.groups.at({});
+  view.placement.emplace();
+  view.list = std::make_shared<const placement::HostList>();
+  const auto remedy = [&view] {
+    const std::vector<control::Problem> problems = diagnose(view);
+    return std::ranges::find(problems, Code::host_unreachable, &control::Problem::code)->remedy;
+  };
+  CHECK(remedy().command.empty());
+
+  view.forecast.emplace();
+  CHECK(remedy().command == "retire m2");
+
+  view.forecast->add({placement::Obstacle::Kind::no_machine, "", kTwo, {GroupId{0}}});
+  CHECK(remedy().command.empty());
+  CHECK_THAT(remedy().advice, Contains("another machine") && !Contains("replaces a host after"));
+}
+
+TEST_CASE("A redacted status keeps the codes, but no text of the program") {
+  Members members(3);
+  members.replica(kTwo).code = Code::replica_failed;
+  members.replica(kTwo).problem = "the replica has failed: card 4111";
+  members.reports.at(kThree)->details.findings.push_back({Code::host_failed, "card 4111"});
+  members.reports.at(kOne)->events.push_back({1, LogLevel::error, "node_failed", "card 4111"});
+  ClusterView view = members.view();
+  CHECK_THAT(status_json(view), Contains("4111"));
+
+  view.redact();
+
+  CHECK_THAT(status_json(view),
+             !Contains("4111") && Contains("replica_failed") && Contains("host_failed") &&
+                 Contains("node_failed"));
+}
+
 TEST_CASE("A member that falls silent during the survey is not left out") {
   Members members(2);
   members.reports.at(kOne)->details.links[kTwo] = {};
@@ -150,7 +204,11 @@ TEST_CASE("The newest backup of any member counts, and only while all of them re
   view.control.max_backup_age = {};
   CHECK(diagnose(view).empty());
   members.kill(kTwo);
-  CHECK_FALSE(members.view().has(Code::backup_old));
+  view = members.view();
+  CHECK_FALSE(view.has(Code::backup_old));
+  view.listed_backup_seconds = limit + 1;
+  view.problems = diagnose(view);
+  CHECK(view.has(Code::backup_old));
 }
 
 TEST_CASE("A member is ready only while it reaches its leader") {

@@ -49,6 +49,20 @@ TEST_CASE("A dead host keeps its replicas for the grace time, and then they are 
   CHECK_FALSE(cluster[3].listed().is_dead);
 }
 
+TEST_CASE("A coordinator that could not read the list for a while goes on in the same term") {
+  VirtualCluster cluster(1);
+  cluster.placement->replicas = 1;
+  cluster.found();
+  VirtualHost& host = cluster[0];
+
+  host.troubles.is_stuck = true;
+  cluster.pass(seconds(60));
+  host.troubles.is_stuck = false;
+
+  must(host.change({.added = {{GroupId{7}, {}}}}));
+  CHECK(host.ask(GroupId{7}) == "1");
+}
+
 TEST_CASE("A retired host is not empty while it has a group that the cluster does not place") {
   VirtualCluster cluster(1, kGroups);
   cluster.placement->replicas = 1;

@@ -56,6 +56,7 @@ struct Situation {
   std::string zones = {};             ///< a letter for each host
   std::uint64_t ticks = kGraceTicks;  ///< for which all this has lasted
   bool is_paused = false;
+  Numbers cordoned = {};
 };
 
 struct Case {
@@ -77,6 +78,8 @@ placement::HostList list_of(const Situation& given) {
                                 std::to_string(host),
                                 given.retired.contains(host)};
   }
+  for (const std::uint64_t host : given.cordoned)
+    list.cordons.push_back({{NodeId{host}}});
   if (given.namesake != 0) {
     for (const std::uint64_t host : {std::uint64_t{3}, given.namesake})
       list.hosts.at(NodeId{host}).member.name = "third";
@@ -372,6 +375,123 @@ TEST_CASE("The placement moves only what fits, and relieves a host above its lim
     CHECK(text_of(plan) == each.orders);
     CHECK_THAT(Catch::Detail::stringify(plan.overview.waiting), Catch::Contains(each.waiting));
   }
+}
+
+TEST_CASE("A cordoned host keeps its replicas, and counts as down", "[placement]") {
+  const std::vector<Case> cases = {
+      {"a follower", {.cordoned = {2}}, ""},
+      {"a leader", {.lagging = {2}, .cordoned = {1}}, "lead 1 1>3;", "its leader"},
+      {"a leader in a pause",
+       {.slow = {2}, .is_paused = true, .cordoned = {1}},
+       "lead 1 1>3;",
+       "its leader"},
+      {"only slow successors", {.slow = {2, 3}, .cordoned = {1}}, "lead 1 1>2;", "its leader"},
+      {"a host that is down for long", {.silent = {3}, .cordoned = {3}}, ""},
+      {"one that is retired too", {.silent = {3}, .retired = {3}, .cordoned = {3}}, "move 1 3>4;"},
+      {"another host that has died",
+       {.silent = {3}, .cordoned = {2}},
+       "move 1 3>4;",
+       "no working quorum"},
+      {"a death beside a stopped host",
+       {.hosts = 5, .voters = {{1, 2, 3}, {1, 2, 5}}, .silent = {3, 5}, .cordoned = {5}},
+       "move 1 3>4;lead 2 1>2;"},
+      {"the only spare host", {.silent = {3}, .cordoned = {4}}, ""},
+      {"the target of a move", {.learner = 4, .cordoned = {4}}, "remove 1 4>0;", "must end first"},
+      {"the same in a pause",
+       {.learner = 4, .is_paused = true, .cordoned = {4}},
+       "remove 1 4>0;",
+       "must end first"},
+      {"another group's trouble",
+       {.hosts = 5, .lagging = {2}, .cordoned = {3, 5}},
+       "",
+       "no working quorum"},
+      {"two voters during a move",
+       {.hosts = 5, .learner = 4, .max_moves = 2, .cordoned = {2, 3}},
+       "move 1 3>4;",
+       "no working quorum"},
+      {"two voters of one group", {.cordoned = {3, 2}}, "move 1 2>4;", "no working quorum"},
+      {"a voter that stays beside a retired one",
+       {.hosts = 5, .voters = {{1, 2, 3, 4}}, .retired = {4}, .cordoned = {3}},
+       "move 1 4>5;"},
+      {"uneven loads", {.voters = {{1, 2, 3}, {2, 1, 3}, {1, 3, 2}}, .cordoned = {3}}, ""},
+      {"uneven leaders",
+       {.hosts = 3, .voters = {{1, 2, 3}, {1, 2, 3}}, .cordoned = {2}},
+       "lead 1 1>3;"},
+  };
+  for (const Case& each : cases) {
+    CAPTURE(each.name);
+    const placement::Plan plan = plan_for(each.situation);
+    const auto& needed = plan.overview.needed;
+    CHECK(text_of(plan) == each.orders);
+    CHECK(needed.empty() == std::string(each.waiting).empty());
+    CHECK(plan.overview.may_stop.size() + needed.size() == each.situation.cordoned.size());
+    CHECK_FALSE(needed.contains(NodeId{5}));
+    CHECK_THAT(needed.empty() ? "" : needed.begin()->second, Catch::Contains(each.waiting));
+  }
+}
+
+TEST_CASE("The list admits only cordons that leave each group a quorum", "[placement]") {
+  placement::HostList list = list_of({.hosts = 6, .voters = {{1, 2, 3}, {3, 4, 5}}});
+  const auto cordon_of = [](const Numbers& hosts) {
+    return placement::Cordon{std::vector<NodeId>(hosts.begin(), hosts.end())};
+  };
+  const auto cordoned_after = [&](const Numbers& hosts) {
+    list.apply({.cordoned = {cordon_of(hosts)}});
+    return list.cordoned().size();
+  };
+
+  CHECK(cordoned_after({1, 2, 6}) == 0);
+  CHECK(cordoned_after({7}) == 0);
+  CHECK(cordoned_after({1}) == 1);
+  CHECK(cordoned_after({2}) == 1);
+  CHECK(list.objection_to_cordon(cordon_of({2})) ==
+        "group 1 would have no quorum without 1 (cordoned), 2");
+  CHECK(cordoned_after({1, 6}) == 2);
+  list.apply({.dead = {{NodeId{5}, true}}});
+  CHECK(cordoned_after({4}) == 2);
+
+  // The end of one cordon leaves the other, even if it is applied twice.
+  const placement::ListChange end = list.ending(cordon_of({1}));
+  list.apply(end);
+  list.apply(end);
+  CHECK(cordoned_after({2}) == 2);
+  list.apply(list.ending(cordon_of({1})));
+  CHECK(list.cordons == std::vector{cordon_of({6})});
+  list.apply({.forgotten = {NodeId{6}}});
+  CHECK(list.cordons.empty());
+}
+
+TEST_CASE("A host that a namesake has succeeded does not count as missing", "[placement]") {
+  Situation given{
+      .hosts = 5, .voters = {{1, 2, 3}, {2, 1, 5}}, .silent = {3, 5}, .ticks = kSteadyTicks};
+  CHECK(text_of(plan_for(given)).empty());
+  given.namesake = 4;
+  CHECK(text_of(plan_for(given)) == "move 1 3>4;");
+}
+
+TEST_CASE("A group with a witness gives up no voter", "[placement]") {
+  const bool has_witness = GENERATE(false, true);
+  const Situation given{.voters = {{1, 2, 3, 4}}};
+  const placement::HostList list = list_of(given);
+  placement::Survey survey;
+  for (const std::uint64_t now : {std::uint64_t{0}, kGraceTicks})
+    survey.take(list, round_of(given, list, now), rules());
+  survey.groups.at(GroupId{1}).led.members.back().is_witness = has_witness;
+
+  CHECK(make_plan(list, survey, rules()).orders.empty() == has_witness);
+}
+
+TEST_CASE("A forecast names a lack of room beside the moves that fit", "[placement]") {
+  const Situation given{
+      .voters = {{1, 2, 3}, {2, 1, 3}}, .retired = {3}, .free = {99, 99, 99, 30}, .sizes = {5, 50}};
+  const placement::HostList list = list_of(given);
+  placement::Survey survey;
+  survey.take(list, round_of(given, list, 0), rules());
+  placement::Rules own = rules();
+  own.max_moves = 2;
+  own.is_forecast = GENERATE(false, true);
+
+  CHECK(make_plan(list, survey, own).overview.obstacles.size() == (own.is_forecast ? 1 : 0));
 }
 
 TEST_CASE("An empty host with a full disk does not keep another from its share", "[placement]") {
