@@ -69,6 +69,10 @@ std::optional<std::string_view> MessageReader::next() {
 std::optional<std::string_view> MessageReader::inflate(std::string_view compressed) {
   constexpr int window_bits = 15 + 16;  // with gzip's header
   constexpr std::size_t step = std::size_t{16} << 10;
+  if (encoding_.empty() || encoding_ == "identity") {
+    failure_ = {StatusCode::internal, "grpc: compressed flag set with identity or empty encoding"};
+    return std::nullopt;
+  }
   if (encoding_ != "gzip") {
     failure_ = {StatusCode::unimplemented,
                 "grpc: Decompressor is not installed for grpc-encoding \"" + encoding_ + "\""};

@@ -4,9 +4,6 @@
 
 namespace kvstore {
 
-namespace {
-
-/// Browsers leave out the port that belongs to the scheme.
 std::string with_port(std::string_view origin) {
   std::string whole(origin);
   const std::size_t host = whole.find("://");
@@ -17,8 +14,6 @@ std::string with_port(std::string_view origin) {
     whole += whole.starts_with("https") ? ":443" : ":80";
   return whole;
 }
-
-}  // namespace
 
 HttpAccess::HttpAccess(std::vector<std::string> hosts,
                        std::vector<std::string> origins,

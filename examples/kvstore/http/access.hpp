@@ -9,6 +9,9 @@
 
 namespace kvstore {
 
+/// Adds the port that belongs to the origin's scheme, which browsers leave out.
+[[nodiscard]] std::string with_port(std::string_view origin);
+
 /// Implements --host-whitelist and --cors. Immutable.
 class HttpAccess {
  public:

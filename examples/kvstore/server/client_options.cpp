@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <chrono>
 #include <limits>
+#include <ranges>
 
+#include "http/access.hpp"
 #include "platform/memory_budget.hpp"
 
 namespace kvstore {
@@ -26,7 +28,10 @@ class Origins final : public config::OptionValue {
   [[nodiscard]] config::FileType file_type() const override { return list_->file_type(); }
   [[nodiscard]] Result<void> set(std::string_view text) override {
     list_->reset();
-    auto parsed = text == kAll || text.empty() ? Result<void>() : list_->set(text);
+    std::string whole;
+    for (const auto origin : std::views::split(text, ','))
+      whole += (whole.empty() ? "" : ",") + with_port(std::string_view(origin));
+    auto parsed = text == kAll || text.empty() ? Result<void>() : list_->set(whole);
     origins_ = text == kAll ? std::vector{std::string(kAll)} : config::texts(urls_);
     return parsed;
   }

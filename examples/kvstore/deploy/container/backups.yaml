@@ -35,12 +35,12 @@ spec:
                 - -ec
                 - |
                   cd /backups
-                  # Only a healthy member is sure to have all acknowledged writes.
+                  # A member that serves a linearizable read has all acknowledged writes.
                   for member in 0 1 2; do
                     export ETCDCTL_ENDPOINTS=http://kvstore-$member.kvstore-peers:2379
-                    etcdctl endpoint health && break
+                    etcdctl get health --keys-only && break
                   done
-                  etcdctl endpoint health
+                  etcdctl get health --keys-only
                   etcdctl --command-timeout=15m snapshot save new
                   test "$(head -c -32 new | sha256sum | cut -c1-64)" = "$(tail -c 32 new | xxd -p -c 32)"
                   mv new "kvstore-$(date +%Y%m%d-%H%M%S).db"
