@@ -25,6 +25,7 @@ raftkit_layer(testing
           simulation/hosts/sim_replica.cpp simulation/hosts/sim_system.cpp
           simulation/operator/sim_backup.cpp simulation/operator/sim_move.cpp simulation/operator/sim_operator.cpp
           simulation/operator/sim_operator_changes.cpp
+          simulation/placement/sim_cordons.cpp
           simulation/placement/sim_cuts.cpp simulation/placement/sim_diagnosis.cpp simulation/placement/sim_disks.cpp
           simulation/placement/sim_placement.cpp simulation/placement/sim_placement_judge.cpp
   PUBLIC raftkit::runtime raftkit::transport Threads::Threads

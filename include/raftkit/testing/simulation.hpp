@@ -138,9 +138,10 @@ enum class SimFault : std::uint8_t {
   lose_list,        ///< all replicas of the list of hosts stop
   add_group,        ///< the operator adds a group
   pause_placement,  ///< the operator pauses the moves, once in a run
+  cordon,  ///< two operators cordon a host or its zone each, and stop what the cluster lets them
 };
 /// The number of values of SimFault.
-inline constexpr std::size_t kSimFaults = 75;
+inline constexpr std::size_t kSimFaults = 76;
 
 [[nodiscard]] std::string_view to_string(SimFault fault);
 

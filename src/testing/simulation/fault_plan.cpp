@@ -89,6 +89,7 @@ constexpr std::array<FaultKind, kSimFaults> kFaultKinds = {{
     {"lose_list", Part::cluster, true, false},
     {"add_group", Part::cluster, false, false},
     {"pause_placement", Part::cluster, true, false},
+    {"cordon", Part::cluster, true, false},
 }};
 
 /// Few kinds at a time, since many at once hide what each of them does; three are sure to happen.
@@ -269,6 +270,8 @@ void add_cluster_events(SimFaultPlan& plan, const SimulationOptions& options) {
                                 F::lose_list,
                                 F::add_group,
                                 F::pause_placement,
+                                F::cordon,
+                                F::cordon,
                                 F::kill};
   base::Random random(options.seed ^ 0x91ace);
   const auto add = [&](milliseconds at, F kind, std::uint32_t most_lasts) {
@@ -281,6 +284,9 @@ void add_cluster_events(SimFaultPlan& plan, const SimulationOptions& options) {
     const F kind = any_of(random, kinds);
     add(at, kind, kind == F::kill ? 3'000 : 20'000);
     if (kind == F::pause_placement) add(at + seconds(3), F::add_host, 1);
+    // The cordon may meet moves that the list does not show yet.
+    if (kind == F::add_host && random.below(2) == 0)
+      add(at + milliseconds(5'000 + random.below(4'000)), F::cordon, 20'000);
     if (kind == F::lose_list) {
       add(at + seconds(1), F::kill, 500);
       add(at + seconds(2), F::check_progress, 1);

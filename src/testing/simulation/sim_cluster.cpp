@@ -49,7 +49,10 @@ void SimCluster::begin(const SimFaultPlan& plan) {
   if (std::ranges::contains(plan, SimFault::replay, &SimFaultStep::fault))
     world_.network.keep_what_is_sent();
   if (options_.placed) world_.placement = &placement_.emplace(world_);
-  const std::size_t busy_groups = world_.client_groups() - (world_.client_groups() + 1) / 4;
+  // A placed group may not exist yet when it would begin to rest, and a program's needs commands.
+  const std::size_t resting =
+      options_.placed && options_.command ? 0 : (world_.client_groups() + 1) / 4;
+  const std::size_t busy_groups = world_.client_groups() - resting;
   for (auto& [id, group] : world_.groups) {
     SimClients& clients = clients_.emplace_back(world_, group);
     clients.start();

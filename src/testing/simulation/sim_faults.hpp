@@ -74,6 +74,7 @@ class SimFaults {
   bool strike_identity(const Target& target);
   bool change_release(const Target& target);
   bool strike_cluster(const Target& target);
+  void cordon(const SimHost& host, bool is_of_zone, SimTime lasts);
   bool lose_hosts(const Target& target);
   bool go_down(SimHost& host, Farewell farewell, SimTime lasts);
   bool set_trap(const Target& target);

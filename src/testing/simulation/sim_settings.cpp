@@ -108,6 +108,9 @@ void choose_placement(base::Random& random,
   // As launch_host() and Placement::prepare() do.
   settings.host.balance_leaders = settings.node.promote_learners = false;
   ++settings.host.max_groups;
+  // Most events of a placed run are the beats between its hosts.
+  if (settings.node.election_timeout == seconds(1) && options.seed % 5 != 0)
+    settings.node.heartbeat_interval = milliseconds(200);
 
   PlacementOptions& placement = settings.placement;
   placement.groups = options.groups - (options.groups > 1 && chance(random, 25) ? 1 : 0);

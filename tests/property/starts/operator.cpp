@@ -125,9 +125,12 @@ void Operator::start_some() {
 void Operator::wipe_founder() {
   Machine& machine = any_machine();
   if (machine.unit.initial_cluster_token.empty() || !machine.unit.initial_join.empty()) return;
+  // A founder that was restored has other data, and only founders that await it learn of that.
   const auto keeps_data = [&](Machine& each) {
     return &each != &machine && machine.unit.initial_cluster.contains(each.url) &&
-           !each.is_empty() && !wiped_.contains(&each);
+           !each.is_empty() && !wiped_.contains(&each) &&
+           (world_.rules.awaits_all_founders ||
+            each.unit.initial_cluster == machine.unit.initial_cluster);
   };
   if (machine.unit.initial_cluster.contains(',') &&
       std::ranges::none_of(world_.machines, keeps_data))

@@ -74,8 +74,8 @@ void SimLastingFaults::move_busy_group() {
   if (hosts_.empty()) hosts_.push_back(&leaving);
   is_at_limit_ = are_snapshots_slow_ = true;
   endure("a slow snapshot", {GroupId{0}}, 4, [&, end = world_.now() + 2 * kConvergence] {
-    require_convergence(
-        world_.now() < end, "placement: a busy group does not move", world_.describe());
+    if (world_.now() >= end)
+      throw NoConvergence("placement: a busy group does not move" + world_.describe());
     return hub::member_on(group.membership(), leaving.id()) == nullptr;
   });
   world_.marks.hit("lasting: a busy group has moved");

@@ -116,6 +116,11 @@ bool SimFaults::strike_cluster(const Target& target) {
     case SimFault::pause_placement:
       after(target.lasts, [&placement] { placement.resume(); });
       return placement.pause();
+    case SimFault::cordon:
+      cordon(target.host, target.b % 4 == 0, target.lasts);
+      cordon(
+          target.a % 2 == 0 ? target.other : *world_.hosts.rbegin()->second, false, target.lasts);
+      return true;
     case SimFault::lose_list:
       disturb_all(target.lasts);
       for (SimReplica* each : world_.group(kHostListGroup).serving()) {
@@ -126,6 +131,21 @@ bool SimFaults::strike_cluster(const Target& target) {
     default:
       return lose_hosts(target);
   }
+}
+
+/// The maintenance may take longer than `replace_after`.
+void SimFaults::cordon(const SimHost& host, bool is_of_zone, SimTime lasts) {
+  std::set<NodeId> hosts;
+  for (const auto& [id, each] : world_.hosts) {
+    if (each.get() == &host || (is_of_zone && each->zone == host.zone)) hosts.insert(id);
+  }
+  const auto stop = [this, end = plan_time() + lasts](SimHost& released) {
+    if (world_.is_healed || is_holding_ || plan_time() >= end) return;
+    world_.marks.hit("placement: a cordoned host is stopped");
+    go_down(released, Farewell::close, end - plan_time());
+  };
+  SimCordons& cordons = world_.placement->cordons();
+  if (cordons.begin(hosts, stop)) after(lasts, [&cordons, hosts] { cordons.end(hosts); });
 }
 
 bool SimFaults::lose_hosts(const Target& target) {

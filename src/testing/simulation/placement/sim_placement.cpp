@@ -35,12 +35,17 @@ placement::Setup SimPlacement::setup_of(SimHost& host) const {
   setup.measure = [this, &host](const std::vector<GroupId>& groups) {
     return disks_.measure(host, groups);
   };
+  const bool is_founder = world_.ordinal_of(host.id()) <= settings.founders;
+  // The cluster may have forgotten the last founder, which then needs --find-hosts.
+  const bool is_last =
+      settings.founders > 1 && std::ranges::all_of(world_.hosts, [&](const auto& each) {
+        return world_.ordinal_of(each.first) > settings.founders || each.second.get() == &host ||
+               each.second->faults.is_lost;
+      });
   for (const auto& [id, other] : world_.hosts) {
-    if (world_.ordinal_of(host.id()) > settings.founders) {
-      setup.contacts.push_back({id, {world_.network.url_of(id)}});
-    } else if (world_.ordinal_of(id) <= settings.founders) {
+    if (!is_founder || is_last) setup.contacts.push_back({id, {world_.network.url_of(id)}});
+    if (is_founder && world_.ordinal_of(id) <= settings.founders)
       setup.founding_hosts.push_back(other->describe(id));
-    }
   }
   return setup;
 }
@@ -128,7 +133,9 @@ void SimPlacement::tend_hold(placement::Placement& layer) {
 
 void SimPlacement::look_after() {
   disks_.update();
+  if (cordons_.is_busy()) judge_.note_order();
   judge_.watch();
+  cordons_.check_quorums();
   enlarge_disks();
   if (orders_.lack_hosts(world_) && chance(world_.random, 5)) add_host({});
   const SimHost* host = world_.now() < next_order_ ? nullptr : any_host();
@@ -139,11 +146,15 @@ void SimPlacement::look_after() {
   if (status.is_paused && !orders_.paused_at) orders_.paused_at = world_.now();
   for (const std::string& reason : status.waiting)
     follow_advice(reason);
+  require(world_.options.previous_release || !layer.list()->held_level(),
+          "placement: the cluster holds its level without an order");
   if (world_.options.previous_release) tend_hold(layer);
   const placement::ListChange change = missing_in(status);
-  if (change.retired.empty() && change.added.empty() && !change.paused) return;
-  judge_.note_order();
-  layer.change(change, {[](const Result<void>&) {}, layer.executor()});
+  if (!change.retired.empty() || !change.added.empty() || change.paused) {
+    judge_.note_order();
+    layer.change(change, {[](const Result<void>&) {}, layer.executor()});
+  }
+  cordons_.look_after(layer);  // It may stop this host.
 }
 
 void SimPlacement::settle() {

@@ -7,13 +7,14 @@
 #include <vector>
 
 #include "testing/simulation/hosts/sim_host.hpp"
+#include "testing/simulation/placement/sim_cordons.hpp"
 #include "testing/simulation/placement/sim_disks.hpp"
 #include "testing/simulation/placement/sim_placement_judge.hpp"
 
 namespace raftkit::testing {
 
 /// Does only what the manual asks of an operator: it starts and retires hosts, adds groups,
-/// and pauses the moves. Owner: the simulation.
+/// cordons hosts and pauses the moves. Owner: the simulation.
 class SimPlacement {
  public:
   explicit SimPlacement(SimWorld& world);
@@ -39,6 +40,7 @@ class SimPlacement {
   void settle();
 
   [[nodiscard]] SimPlacementJudge& judge() { return judge_; }
+  [[nodiscard]] SimCordons& cordons() { return cordons_; }
 
  private:
   [[nodiscard]] placement::ListChange missing_in(const ClusterStatus& status) const;
@@ -49,6 +51,7 @@ class SimPlacement {
   SimWorld& world_;
   SimOrders orders_;
   SimDisks disks_{world_};
+  SimCordons cordons_{world_, orders_.cordoned};
   SimPlacementJudge judge_{world_, orders_, disks_};
   std::uint64_t groups_;
   std::uint64_t first_groups_;  // A restored cluster has only one.

@@ -88,7 +88,7 @@ void SimPlacementJudge::note_order() {
 bool SimPlacementJudge::are_many_down() const {
   const auto is_missing = [this](const auto& host) {
     return !host.second->is_up() && !orders_.retired.contains(host.first) &&
-           load_of(*host.second) > 0;
+           load_of(*host.second) > 0 && !orders_.cordoned.contains(host.first);
   };
   const auto missing = static_cast<std::size_t>(std::ranges::count_if(world_.hosts, is_missing));
   return missing > std::max<std::size_t>(1, world_.hosts.size() / 4);
@@ -160,9 +160,9 @@ void SimPlacementJudge::check_move(SimGroup& group, SimHost& target) {
 void SimPlacementJudge::watch_quorums() {
   for (const auto& [id, host] : world_.hosts) {
     if (!host->is_up()) continue;
-    const auto id_of = [](const ClusterStatus::Host& each) { return each.member.id; };
+    if (host->faults.crawling_disk + host->faults.slow_disk > 0) slow_at_[id] = world_.now();
     if (!host->is_responsive() || world_.path_faults > 0 ||
-        !std::ranges::contains(host->placement().status().hosts, id, id_of))
+        !host->placement().list()->hosts.contains(id))
       excuse_delays();
   }
   for (const auto& [id, group] : world_.groups) {
@@ -191,7 +191,11 @@ void SimPlacementJudge::check_delay(const SimGroup& group, NodeId host, SimTime 
   const auto has_bad_disk = [](const SimReplica* each) { return !has_healthy_disk(each->host()); };
   world_.marks.hit_if(std::ranges::any_of(group.members(), has_bad_disk),
                       "placement: a call is answered in time beside a bad disk");
-  if (took <= budget) return;
+  // The host's replica keeps a command that it has passed on for as long as it makes progress.
+  if (took <= budget ||
+      world_.marks.excuses(!world_.settings.has_ample_memory() && slow_at_[host] > began,
+                           "excuse: a caller's slow host at its memory limit"))
+    return;
   const std::string complaint = message_from("delay: a call on host ",
                                              host,
                                              " has taken ",

@@ -20,6 +20,7 @@ struct SimOrders {
   [[nodiscard]] bool lack_hosts(const SimWorld& world) const;
 
   std::set<NodeId> retired;
+  std::set<NodeId> cordoned;  ///< now or earlier
   bool is_paused = false;
   std::optional<SimTime> paused_at;  ///< when a host first showed it
 };
@@ -70,6 +71,7 @@ class SimPlacementJudge {
   SimDiagnosis diagnosis_{world_};
   SimTime disturbed_at_{0};
   std::map<GroupId, SimTime> lacked_quorum_at_;
+  std::map<NodeId, SimTime> slow_at_;  // when the host's disk was last slow
 
   struct Trouble {
     SimTime began;
