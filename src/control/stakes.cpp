@@ -45,6 +45,12 @@ std::set<NodeId> newest_logs(const GroupView& group) {
   return hosts;
 }
 
+bool has_newest_data(const GroupView& group, const MemberReport& member) {
+  const ReplicaReport* own = group.report_of(member);
+  return own == nullptr ? member.match >= group.goal && !member.is_witness
+                        : own->is_sound && own->last.index >= group.goal;
+}
+
 Remains remains_of(const ClusterView& view,
                    const GroupView& group,
                    Step step,
@@ -57,15 +63,11 @@ Remains remains_of(const ClusterView& view,
     if (!is_voter || (step == Step::remove && gone.contains(member.host))) continue;
     ++left.voters;
     if (gone.contains(member.host) || !view.runs(group, member)) continue;
+    if (has_newest_data(group, member)) ++left.copies;
     // A cordoned host may stop at any time after the step.
-    if (hosts.empty() || view.list == nullptr || !view.list->is_cordoned(member.host)) {
-      left.running.insert(member.host);
-      if (view.works(group, member)) left.working.insert(member.host);
-    }
-    const ReplicaReport* own = group.report_of(member);
-    const bool has_data = own == nullptr ? member.match >= group.goal && !member.is_witness
-                                         : own->is_sound && own->last.index >= group.goal;
-    if (has_data) ++left.copies;
+    if (!hosts.empty() && view.list != nullptr && view.list->is_cordoned(member.host)) continue;
+    left.running.insert(member.host);
+    if (view.works(group, member)) left.working.insert(member.host);
   }
   // A host starts a new witness when the leader invites it. A single member needs an operator.
   for (const NodeId host : newcomers) {

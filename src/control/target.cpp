@@ -14,7 +14,7 @@ constexpr std::chrono::seconds kStrandPatience{5};
 constexpr std::chrono::seconds kPeerPatience{2};
 
 template <class T, class Work>
-Result<T> on_strand(const Target& target, const std::stop_token& stop, Work work) {
+Result<T> on_strand(const Target& target, const std::stop_token& stop, const Work& work) {
   runtime::Engine& engine = *target.engine;
   const detail::Awaited<T> result;
   engine.in_strand({nullptr, [&engine, result, work] {

@@ -5,6 +5,7 @@
 #include "raftkit/host_types.hpp"
 
 #include "base/records.hpp"
+#include "base/text/text.hpp"
 
 namespace raftkit::placement {
 
@@ -155,17 +156,18 @@ std::string HostList::objection_to_cordon(const Cordon& cordon) const {
   const auto is_added = [&added](NodeId host) { return std::ranges::contains(added, host); };
   for (const auto& [id, group] : groups) {
     if (std::ranges::none_of(group.hosts, is_added)) continue;
-    std::string away;
-    std::size_t left = group.hosts.size();
+    std::vector<std::string> away;
     for (const NodeId host : group.hosts) {
-      const bool is_dead = hosts.contains(host) && hosts.at(host).is_dead;
-      if (!is_dead && !is_added(host) && !is_cordoned(host)) continue;
-      --left;
-      away += (away.empty() ? "" : ", ") + name_of(host);
-      if (!is_added(host)) away += is_dead ? " (dead)" : " (cordoned)";
+      if (hosts.contains(host) && hosts.at(host).is_dead) {
+        away.push_back(name_of(host) + " (dead)");
+      } else if (is_cordoned(host)) {
+        away.push_back(name_of(host) + " (cordoned)");
+      } else if (is_added(host)) {
+        away.push_back(name_of(host));
+      }
     }
-    if (2 * left <= group.hosts.size())
-      return name_of_group(id) + " would have no quorum without " + away;
+    if (2 * away.size() >= group.hosts.size())
+      return name_of_group(id) + " would have no quorum without " + config::join(away);
   }
   return {};
 }

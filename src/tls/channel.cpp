@@ -248,7 +248,7 @@ std::string_view Channel::protocol() const {
   const unsigned char* name = nullptr;
   unsigned int size = 0;
   SSL_get0_alpn_selected(session_.connection(), &name, &size);
-  return {static_cast<const char*>(static_cast<const void*>(name)), size};
+  return {reinterpret_cast<const char*>(name), size};
 }
 
 CertificatePtr Channel::certificate() const {

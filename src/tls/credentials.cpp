@@ -169,7 +169,7 @@ void offer_protocol(SSL_CTX& calls, const std::string& protocol) {
   if (protocol.empty()) return;
   const std::string offer = static_cast<char>(protocol.size()) + protocol;
   SSL_CTX_set_alpn_protos(&calls,
-                          static_cast<const unsigned char*>(static_cast<const void*>(offer.data())),
+                          reinterpret_cast<const unsigned char*>(offer.data()),
                           static_cast<unsigned int>(offer.size()));
 }
 

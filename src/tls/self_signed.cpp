@@ -77,14 +77,13 @@ tls::CertificatePtr make_certificate(EVP_PKEY& key,
   X509_gmtime_adj(X509_getm_notAfter(certificate.get()), std::chrono::seconds(validity).count());
   X509_NAME* const name = X509_get_subject_name(certificate.get());
   constexpr std::string_view organisation = tls::kGeneratedOrganisation;
-  X509_NAME_add_entry_by_txt(
-      name,
-      "O",
-      MBSTRING_UTF8,
-      static_cast<const unsigned char*>(static_cast<const void*>(organisation.data())),
-      static_cast<int>(organisation.size()),
-      -1,
-      0);
+  X509_NAME_add_entry_by_txt(name,
+                             "O",
+                             MBSTRING_UTF8,
+                             reinterpret_cast<const unsigned char*>(organisation.data()),
+                             static_cast<int>(organisation.size()),
+                             -1,
+                             0);
   X509_set_issuer_name(certificate.get(), name);
   X509_set_pubkey(certificate.get(), &key);
   add_extension(*certificate, NID_key_usage, "critical,digitalSignature");

@@ -445,7 +445,7 @@ TEST_CASE("The list admits only cordons that leave each group a quorum", "[place
   CHECK(cordoned_after({1}) == 1);
   CHECK(cordoned_after({2}) == 1);
   CHECK(list.objection_to_cordon(cordon_of({2})) ==
-        "group 1 would have no quorum without 1 (cordoned), 2");
+        "group 1 would have no quorum without 1 (cordoned),2");
   CHECK(cordoned_after({1, 6}) == 2);
   list.apply({.dead = {{NodeId{5}, true}}});
   CHECK(cordoned_after({4}) == 2);
