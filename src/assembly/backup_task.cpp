@@ -15,6 +15,7 @@
 #include "base/thread_posix.hpp"
 #include "core/lineage.hpp"
 #include "driver/recovery.hpp"
+#include "placement/cluster_backup.hpp"
 #include "runtime/group.hpp"
 
 namespace raftkit {
@@ -101,7 +102,7 @@ Result<BackupInfo> write_captured(const Capture& capture,
                      " is the backup of another cluster, or of this one before it was restored or "
                      "founded again: move that away, or choose another file");
   }
-  SourceOfBackup source(**captured, {base::unix_seconds_now(), cluster}, stop);
+  SourceOfBackup source(**captured, {placement::unix_seconds_now(), cluster}, stop);
   return write_backup(source, path, options);
 }
 

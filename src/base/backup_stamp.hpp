@@ -1,7 +1,6 @@
 // When a backup was taken, and from which cluster.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -11,11 +10,6 @@
 #include "raftkit/membership.hpp"
 
 namespace raftkit::base {
-
-[[nodiscard]] inline std::uint64_t unix_seconds_now() {
-  return static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
-                                    std::chrono::seconds(1));
-}
 
 /// The backup of one group has it in an attribute of its first member, which older releases ignore.
 struct BackupStamp {

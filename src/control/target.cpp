@@ -2,9 +2,9 @@
 
 #include "raftkit/detail/awaited.hpp"
 
-#include "base/backup_stamp.hpp"
 #include "base/records.hpp"
 #include "control/local_socket.hpp"
+#include "placement/cluster_backup.hpp"
 
 namespace raftkit::control {
 
@@ -105,7 +105,7 @@ Result<ClusterView> Target::look(const std::stop_token& stop, const ClusterView*
   view.cluster = engine->options().identity.cluster;
   if (cluster != nullptr) view.take(*cluster);
   if (const auto taken = view.list == nullptr ? std::nullopt : view.list->backed_up_at)
-    view.listed_backup_seconds = std::max(base::unix_seconds_now(), *taken) - *taken;
+    view.listed_backup_seconds = std::max(placement::unix_seconds_now(), *taken) - *taken;
   view.take(std::move(reports), earlier);
   return view;
 }

@@ -235,7 +235,7 @@ class ClusterBackup {
   }
 
   Result<void> write(Manifest& manifest, const ClusterCut* cut) {
-    manifest.taken = {base::unix_seconds_now(), cluster_.engine().options().identity.cluster};
+    manifest.taken = {unix_seconds_now(), cluster_.engine().options().identity.cluster};
     for (const auto& each : manifest.hashes) {
       const GroupId group = each.first;
       const auto written = cut != nullptr
@@ -397,6 +397,11 @@ Result<HostList> read_saved_hosts(storage::Disk& disk, const std::string& direct
                    "starts again");
 }
 
+std::uint64_t unix_seconds_now() {
+  return static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
+                                    std::chrono::seconds(1));
+}
+
 Result<ListedBy> back_up_cluster(Placement& cluster,
                                  const std::string& directory,
                                  const BackupOptions& options,
@@ -406,7 +411,7 @@ Result<ListedBy> back_up_cluster(Placement& cluster,
     cluster.engine().note_backup();
     // The backup is complete, so a failure of this only leaves the earlier time in the status.
     const detail::Awaited<void> noted;
-    cluster.change({.backed_up_at = base::unix_seconds_now()}, {noted, cluster.executor()});
+    cluster.change({.backed_up_at = unix_seconds_now()}, {noted, cluster.executor()});
     static_cast<void>(noted.wait(stop));
   }
   if (listed && *listed == ListedBy::this_host)

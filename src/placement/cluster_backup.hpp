@@ -14,6 +14,9 @@
 
 namespace raftkit::placement {
 
+/// The clock of the stamps of backups.
+[[nodiscard]] std::uint64_t unix_seconds_now();
+
 class Placement;
 
 inline constexpr const char* kManifestName = "/MANIFEST";

@@ -209,8 +209,8 @@ def an_old_backup_is_a_warning_until_the_next_one(machines: Machines) -> None:
     assert re.search(r"^raftkit_last_backup_age_seconds [1-9]", until_metrics(machines, "h1", "last_backup"), re.MULTILINE)
     kill(machines, "h2")
     assert int(status(machines, "h1")["backup_seconds"]) >= 3
-    serve(machines, "h2")
-    assert "backup_old" in succeed(machines, "h2", "wait")
+    serve(machines, "h2", "--max-backup-age=3s")
+    until(lambda: "backup_old" in succeed(machines, "h2", "wait"), "h2 finds the backup old after its restart")
     until(lambda: succeed(machines, "h3", "backup", f"{machines.home}/saved", "--yes") and status(machines, "h1")["ok"], "a new backup ends the warning")
 
 

@@ -105,7 +105,9 @@ def check_table(cluster: Cluster, port: str) -> None:
         urls = [form.format(cluster.port + 2, cluster.port + 3) for form in forms]
         settings = {"cert-file": authority.path("member.pem"), "key-file": authority.path("member.key")} if has_certificate else {}
         settings |= {"trusted-ca-file": authority.path("ca.pem")} if has_ca else {}
-        wanted = REFUSED if settings and source in IGNORED_SOURCES else verdicts[port == "peer"]
+        wanted = verdicts[port == "peer"]
+        if source in IGNORED_SOURCES and (has_ca or HTTPS in forms):
+            wanted = REFUSED
         with started(cluster, port, urls, settings, source) as process:
             seen = who_gets_in(process, [url.replace("0.0.0.0", "127.0.0.1") for url in urls], authority)
         expect_equal(f"who gets in at {urls} with {list(settings)} from {source}", seen, wanted)

@@ -145,7 +145,7 @@ TEST_CASE("What cannot be served is refused, and says why", "[kvstore][grpc]") {
   CHECK(refused("/test/Echo", framed(std::string(2'097'153, 'x'))) ==
         "8 grpc: received message larger than max (2097153 vs. 2097152)");
   CHECK(refused("/test/Echo", framed("a", true)) ==
-        "12 grpc: Decompressor is not installed for grpc-encoding \"\"");
+        "13 grpc: compressed flag set with identity or empty encoding");
 }
 
 TEST_CASE("How long a message may be is the server's choice", "[kvstore][grpc]") {
