@@ -129,7 +129,7 @@ void CredentialStore::announce() {
   log_->log(LogLevel::warn,
             "crl_issuer_unknown",
             "the issuer of a CRL is not in the CA bundle; unless it is an intermediate CA, the CRL "
-            "keeps nobody out",
+            "revokes no certificate",
             {{"file", options_.crl_file}, {"bundle", options_.trusted_ca_file}});
 }
 

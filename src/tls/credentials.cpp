@@ -212,7 +212,7 @@ Result<std::shared_ptr<Credentials>> make_credentials(const TlsOptions& options,
       material,
       {},
       ciphers->weak});
-  // Nobody checks the dates of a generated certificate.
+  // The other side does not check the dates of a generated certificate.
   const auto is_generated = [](const KeyPair& each) {
     return subject_of(*each.chain.front()) == "O=" + std::string(kGeneratedOrganisation);
   };

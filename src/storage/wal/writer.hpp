@@ -12,7 +12,7 @@
 namespace raftkit::storage::wal {
 
 /// The segment that is written. A write that fails leaves its position as it was. After a failed
-/// sync nobody knows what it holds, and it must not be used again. Owner: the log's writer.
+/// sync its content is unknown, and the caller must not use it again. Owner: the log's writer.
 class Writer {
  public:
   struct Position {
