@@ -2,10 +2,12 @@
 # simulated: raftkit::testing, sqlite: also single components), nothing else.
 add_subdirectory(raw_node)
 add_subdirectory(simulated)
+add_subdirectory(tally)
 add_subdirectory(counter)
 add_subdirectory(jobs)
 add_subdirectory(sqlite)
 if(raftkit_has_RocksDB)
+  add_subdirectory(booking)
   add_subdirectory(rocksdb)
 endif()
 add_subdirectory(grpc)

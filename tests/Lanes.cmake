@@ -4,7 +4,7 @@
 # the lane `ci`.
 set(RAFTKIT_LANE_quick
   "unit/(base|core|driver|sessions|shared_log|storage|wire|config|logging|tls|transport|host|hub|witness|guest|service|rocksdb)"
-  "unit/(placement|control|timers|placed_service|placed_founding)"
+  "unit/(placement|control|timers|placed_service|placed_founding|typed)"
   "conformance/.*" "property/(simulation|simulated_(hosts|moves|placement))_brief"
   "cluster/quickstart" "tidy/(layers|functions|links)")
 
@@ -22,7 +22,7 @@ set(RAFTKIT_PART_older "cluster/((older_data|released_data|placed_upgrade)_.*|ve
 set(RAFTKIT_PART_ways "package/way_.*")
 
 # What .ci/release runs once more under each sanitizer. sharded_word_count is a placed cluster of Services on RocksDB.
-set(sanitized "sanitizer/.*" "unit/(service|placed_service|placed_founding|control)"
+set(sanitized "sanitizer/.*" "unit/(service|placed_service|placed_founding|control|typed)"
               "cluster/(linearizable_brief|rights|site_loss|round_trips|jobs_backup|host_repairs|encryption|sharded_word_count)")
 set(RAFTKIT_LANE_tsan ${sanitized} "unit/(host|transport)")
 set(RAFTKIT_LANE_asan ${sanitized} "unit/(core|driver|storage)"

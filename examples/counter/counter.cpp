@@ -1,4 +1,4 @@
-// A replicated counter, the program of docs/tutorial.md. Each line of the input is a number to add,
+// A replicated counter on the interface of bytes. Each line of the input is a number to add,
 // and the answer is the sum on which all members agree. `counter --help` lists etcd's options.
 #include <charconv>
 #include <cstdint>

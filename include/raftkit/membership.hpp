@@ -35,6 +35,8 @@ struct MemberSettings {
   /// Whether the member's state machine has a StateMachine::clock_of_sessions(). It is empty for a
   /// witness, and for a release before 0.8.0.
   std::optional<bool> has_sessions = {};
+  /// Whether the member's state machine has typed requests (typed.hpp).
+  bool is_typed = false;
 
   friend bool operator==(const MemberSettings&, const MemberSettings&) = default;
 };

@@ -26,6 +26,12 @@
 namespace raftkit {
 
 class Node;
+template <class Machine>
+class TypedService;
+struct RocksDbOptions;
+namespace detail {
+struct TypedAccess;
+}
 
 /// The calls on one group's replica in a Service.
 ///
@@ -560,6 +566,7 @@ class Replica {
  private:
   friend class Service;
   friend class serving::RunningService;
+  friend struct detail::TypedAccess;
   using Reader = std::function<void(const StateMachine&)>;
   using PositionedReader = std::function<void(const StateMachine&, const ReadPosition&)>;
 
@@ -722,6 +729,8 @@ struct ServiceOptions {
   /// A group's next call waits until it has returned. Another host may lead before this one knows
   /// it, so propose with Replica::propose_in_term(). Replica::replica() gives the other groups.
   std::function<void(const Replica&, Term, std::stop_token)> while_leading = {};
+  /// The options of a typed machine's databases, which need rocksdb.hpp. It may be null.
+  std::shared_ptr<const RocksDbOptions> rocksdb = {};
 };
 
 /// A running member or host, which owns its threads. The calls that it inherits from Replica go to
@@ -773,6 +782,13 @@ class Service : public Replica {
   /// - invalid_argument: HostLaunchOptions::state_machine is not set.
   /// - overloaded: The system cannot start another thread.
   [[nodiscard]] static Result<Service> start(HostLaunchOptions host, ServiceOptions options = {});
+
+  /// Starts a member or a placed host whose state machine is a class with typed requests.
+  /// typed.hpp defines this function. It sets the options' `state_machine`, and has the errors of
+  /// the other overloads.
+  template <class Machine, class Options>
+  [[nodiscard]] static Result<TypedService<Machine>> start(Options launch,
+                                                           ServiceOptions options = {});
 
   /// Blocks until SIGINT or SIGTERM arrives or the service fails, and then stops it. The exit
   /// status that it returns, and the other signals, are those of raftkit::run_until_signal(). Only

@@ -61,6 +61,8 @@ struct CommandVersions {
   /// proposal with invalid_argument. Proposers call it on their own threads, so it must not refer
   /// to the state machine. Empty: all commands have version 0.
   std::function<std::uint32_t(const Bytes& command)> of = {};
+  /// Only the state machines of typed.hpp have this. The node keeps the group's level in it.
+  std::shared_ptr<std::atomic<std::uint32_t>> level_of_typed = {};
 };
 
 /// Where the state lives.

@@ -66,7 +66,7 @@ std::vector<Member> take_founders(std::string_view& text) {
   return founders;
 }
 
-constexpr std::array<std::string_view, 12> kOurs = {"advertised",
+constexpr std::array<std::string_view, 13> kOurs = {"advertised",
                                                     "advertised.tmp",
                                                     "identity",
                                                     "identity.tmp",
@@ -74,6 +74,7 @@ constexpr std::array<std::string_view, 12> kOurs = {"advertised",
                                                     "log",
                                                     "groups",
                                                     "program",
+                                                    "requests",
                                                     "restored",
                                                     "snapshots",
                                                     "state",

@@ -17,6 +17,11 @@ Result<std::string> restore_and_hash(SnapshotSource& source,
                                      StateMachine& state_machine,
                                      const SnapshotMeta& meta) {
   const MembershipPtr& saved_by = source.meta().membership;
+  const bool is_typed = state_machine.command_versions().level_of_typed != nullptr;
+  // Only raftkit's own backups name members, and nothing else can make a typed state.
+  const bool is_backup = saved_by != nullptr && !saved_by->members.empty();
+  if (is_backup ? base::published_typed(*saved_by, {}) == !is_typed : is_typed)
+    return base::differs_in_typing(is_typed);
   if (saved_by != nullptr && base::published_sessions(*saved_by, {}) == true &&
       state_machine.clock_of_sessions() == nullptr)
     return base::differs_in_sessions(false);

@@ -30,7 +30,7 @@ std::string encoded(const Member& member) {
   writer.varint(8, member.settings.max_payload_bytes);
   writer.varint(9, member.settings.promise_milliseconds);
   if (const auto has_sessions = member.settings.has_sessions)
-    writer.varint(10, *has_sessions ? 2 : 1);
+    writer.varint(10, member.settings.is_typed ? 3 : *has_sessions ? 2 : 1);
   return writer.bytes();
 }
 
@@ -76,7 +76,8 @@ Result<Member> member_from(std::string_view bytes) {
         member.settings.promise_milliseconds = reader.number();
         break;
       case 10:
-        member.settings.has_sessions = reader.number() == 2;
+        member.settings.has_sessions = reader.number() >= 2;
+        member.settings.is_typed = reader.number() == 3;
         break;
       default:
         break;  // from a newer version

@@ -28,4 +28,24 @@ Error differs_in_sessions(bool has_sessions) {
             "that wraps another must forward clock_of_sessions()"};
 }
 
+std::optional<bool> published_typed(const Membership& members, NodeId member) {
+  std::optional<bool> found;
+  for (const Member& each : members.members) {
+    const bool has_published = each.store != StoreId{0} || each.settings.has_sessions;
+    if (has_published && !each.is_witness && (!found || each.id == member))
+      found = each.settings.is_typed;
+  }
+  return found;
+}
+
+Error differs_in_typing(bool is_typed) {
+  return {Errc::invalid_option,
+          std::string(is_typed ? "the data are those of a state machine on bytes, but this one is "
+                                 "typed"
+                               : "the data are those of a typed state machine, but this one works "
+                                 "on bytes") +
+              ". Nothing is lost: start the previous program. To change the interface, start a "
+              "new cluster, and copy the data with commands"};
+}
+
 }  // namespace raftkit::base

@@ -24,4 +24,11 @@ inline constexpr std::string_view kSessionRequestMagic = "\xC1rs";
 /// The refusal of a state machine that has sessions although its data have none, or the reverse.
 [[nodiscard]] Error differs_in_sessions(bool has_sessions);
 
+/// Returns whether the group's state machine is typed, as `member` has published it, or else as the
+/// others have.
+[[nodiscard]] std::optional<bool> published_typed(const Membership& members, NodeId member);
+
+/// The refusal of a typed state machine whose data are of one on bytes, or the reverse.
+[[nodiscard]] Error differs_in_typing(bool is_typed);
+
 }  // namespace raftkit::base

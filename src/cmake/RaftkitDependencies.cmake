@@ -2,7 +2,7 @@
 cmake_policy(VERSION 4.4)
 
 # raftkit_find(<library>)
-# Looks for Threads, Boost, OpenSSL, nlohmann_json, leveldb, spdlog, yaml-cpp, prometheus-cpp or RocksDB, and never fails. A target
+# Looks for Threads, Boost, OpenSSL, nlohmann_json, msgpack, leveldb, spdlog, yaml-cpp, prometheus-cpp or RocksDB, and never fails. A target
 # that the project has made comes first. It sets raftkit_has_<library>, and raftkit_version_of_<library> if that is known.
 macro(raftkit_find library)
   if(COMMAND raftkit_find_${library})
@@ -69,6 +69,18 @@ set(raftkit_debian_package_of_OpenSSL libssl-dev)
 macro(raftkit_find_OpenSSL)
   if(NOT TARGET OpenSSL::SSL)
     find_package(OpenSSL 3 QUIET)  # by CMake's module: OpenSSL has had a package only since 3.3
+  endif()
+endmacro()
+
+# Its CMake package has had three names, and Debian 12's cannot be found by any. It has only headers.
+set(raftkit_target_of_msgpack RaftkitDependency::msgpack)
+set(raftkit_debian_package_of_msgpack libmsgpack-cxx-dev)
+macro(raftkit_find_msgpack)
+  find_path(RAFTKIT_MSGPACK_DIRECTORY msgpack.hpp)
+  if(RAFTKIT_MSGPACK_DIRECTORY)
+    raftkit_declare(msgpack)
+    set_target_properties(RaftkitDependency::msgpack PROPERTIES
+      INTERFACE_INCLUDE_DIRECTORIES ${RAFTKIT_MSGPACK_DIRECTORY} INTERFACE_COMPILE_DEFINITIONS MSGPACK_NO_BOOST)
   endif()
 endmacro()
 

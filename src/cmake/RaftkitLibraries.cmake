@@ -19,6 +19,7 @@ if(NOT RAFTKIT_CORE_ONLY)
   endif()
   get_directory_property(cached_before CACHE_VARIABLES)
   list(APPEND required nlohmann_json)  # It has only headers, so the installed package does not need it.
+  list(APPEND optional msgpack)  # The same holds for it.
   foreach(library IN LISTS optional ITEMS nlohmann_json)
     raftkit_find(${library})
   endforeach()

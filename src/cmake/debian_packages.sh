@@ -6,7 +6,7 @@
 build_packages=(
   libc6-dev binutils ninja-build ccache pkg-config
   libboost-dev libleveldb-dev libspdlog-dev libyaml-cpp-dev libssl-dev
-  nlohmann-json3-dev prometheus-cpp-dev
+  nlohmann-json3-dev libmsgpack-cxx-dev prometheus-cpp-dev
 )
 # examples/kvstore, and etcd's client to talk to it.
 kvstore_packages=(libprotobuf-dev protobuf-compiler libcrypt-dev libnghttp2-dev libsnappy-dev zlib1g-dev etcd-client)

@@ -175,8 +175,10 @@ MembershipPtr after_update(const MembershipPtr& before, const Entry& entry) {
   member.settings = update->settings;
   // A newcomer publishes itself before it has seen the group's data, so the group's word counts.
   if (const auto usual = base::published_sessions(*before, member.id);
-      usual && member.settings.has_sessions && known->store == StoreId{0})
+      usual && member.settings.has_sessions && known->store == StoreId{0}) {
     member.settings.has_sessions = usual;
+    member.settings.is_typed = base::published_typed(*before, member.id).value_or(false);
+  }
   member.attributes = update->attributes;  // its peer URLs change only through a membership change
   base::raise_level(*after);
   return after;

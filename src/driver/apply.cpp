@@ -74,6 +74,9 @@ bool Driver::can_follow(const Membership& members) {
   if (is_witness()) return true;
   auto fits = base::check_level(members, options_.newest_version);
   const auto own = options_.self.settings.has_sessions;
+  const bool is_typed = options_.self.settings.is_typed;
+  if (fits && !was_published_ && base::published_typed(members, options_.self.id) == !is_typed)
+    fits = base::differs_in_typing(is_typed);
   if (fits && own && !was_published_ &&
       base::published_sessions(members, options_.self.id) == !*own)
     fits = base::differs_in_sessions(*own);

@@ -249,6 +249,8 @@ Result<void> check_sessions(LogStorage& log,
                             const LoadedLog& found,
                             const Membership& members,
                             const RecoverOptions& options) {
+  if (options.has_sessions && base::published_typed(members, options.role.id) == !options.is_typed)
+    return base::differs_in_typing(options.is_typed);
   const bool has_sessions = options.has_sessions.value_or(false);
   const auto published = base::published_sessions(members, options.role.id);
   if (!options.has_sessions || published.value_or(false) == has_sessions) return {};

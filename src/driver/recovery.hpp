@@ -25,6 +25,7 @@ struct RecoverOptions {
   bool may_repair = false;
   std::optional<Error> damage = {};       ///< what the state machine has reported
   std::optional<bool> has_sessions = {};  ///< as in MemberSettings
+  bool is_typed = false;                  ///< as in MemberSettings
 };
 
 /// Returns the term of the entry at `index`, which must not lie after the end of the log.

@@ -81,9 +81,10 @@ class FetchedState final : public SnapshotSource {
     Membership members;
     members.level = piece_->level;
     // A restore reads the use of sessions from the members, so one stands for them all.
-    if (piece_->has_sessions) {
+    if (piece_->has_sessions || piece_->is_typed) {
       members.voters = {NodeId{1}};
-      members.members = {{.id = NodeId{1}, .settings = {.has_sessions = true}}};
+      members.members = {
+          {.id = NodeId{1}, .settings = {.has_sessions = true, .is_typed = piece_->is_typed}}};
     }
     meta_ = {piece_->last, std::make_shared<const Membership>(members)};
   }

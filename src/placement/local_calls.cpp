@@ -227,7 +227,13 @@ void LocalCalls::propose(GroupId id,
   call->is_plain = is_plain;
   driver::ProposalTerms given{
       {}, terms.version.value_or(0), call, group->ticks_in(terms.patience), !is_plain};
-  if (terms.version || !group->has_versions())
+  const bool is_typed = group->level_of_typed() != nullptr;
+  if (!terms.version && is_typed) {
+    const auto version = group->version_of(*command);
+    if (!version) return answering(std::move(call))(Errc::invalid_argument, {});
+    given.version = *version;
+  }
+  if (terms.version || is_typed || !group->has_versions())
     return group->propose_on(std::move(given), *std::move(command), answering(std::move(call)));
   // CommandVersions::of is the application's code, which the protocol's thread does not run.
   const auto version = std::make_shared<Result<std::uint32_t>>(Errc::invalid_argument);

@@ -78,7 +78,8 @@ void StateStreams::answer(std::uint64_t id) {
 }
 
 void StateStreams::read(std::uint64_t id, Stream& stream) {
-  site_.in_background([this, id, &source = stream.source] {
+  const bool is_typed = runtime::Group::of(*stream.node).level_of_typed() != nullptr;
+  site_.in_background([this, id, &source = stream.source, is_typed] {
     const auto piece = base::no_throw(Errc::state_machine_failed, [&]() -> Result<StatePiece> {
       std::vector<std::byte> buffer(std::size_t{1} << 20);
       const auto count = source->read(buffer);
@@ -88,7 +89,8 @@ void StateStreams::read(std::uint64_t id, Stream& stream) {
                         meta.last,
                         meta.membership->level,
                         Bytes::copy_of(std::span(buffer).first(*count)),
-                        base::published_sessions(*meta.membership, {}) == true};
+                        base::published_sessions(*meta.membership, {}) == true,
+                        is_typed};
     });
     if (!piece || piece->content.empty()) source.reset();
     site_.in_strand([this, id, piece] { end_step(id, piece); });

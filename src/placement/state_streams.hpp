@@ -19,9 +19,11 @@ struct StatePiece {
   std::uint32_t level = 0;
   Bytes content = {};         ///< empty at the end
   bool has_sessions = false;  ///< false from raftkit 0.8.0
+  bool is_typed = false;
 
   static auto fields(auto& self) {
-    return std::tie(self.stream, self.last, self.level, self.content, self.has_sessions);
+    return std::tie(
+        self.stream, self.last, self.level, self.content, self.has_sessions, self.is_typed);
   }
 };
 

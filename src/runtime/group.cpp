@@ -82,7 +82,8 @@ Result<driver::Recovered> recover(Engine& engine,
                             parts.is_forced,
                             engine.options().health.max_repairs > 0,
                             applied ? std::nullopt : std::optional(applied.error()),
-                            parts.has_sessions});
+                            parts.has_sessions,
+                            parts.versions.level_of_typed != nullptr});
   });
 }
 
@@ -93,6 +94,7 @@ Result<std::shared_ptr<Group>> Group::create(const std::shared_ptr<Engine>& engi
                                              const driver::Recovered& recovered) {
   fit_to_transport(options, *engine, id);
   options.self.settings.has_sessions = parts.has_sessions;
+  options.self.settings.is_typed = parts.versions.level_of_typed != nullptr;
   if (!options.seed) options.seed = engine->draw_number();
   auto given = driver_options(options, parts.kind, engine->draw_number());
   // A state machine may have sessions without showing their clock, so every leader does this.

@@ -117,6 +117,10 @@ class Group final : private hub::ReplicaPorts,
   [[nodiscard]] static driver::ProposeHandler completing(
       detail::Completion<error_code, ProposeResult> done);
   [[nodiscard]] bool has_versions() const { return static_cast<bool>(versions_.of); }
+  /// Returns null unless the state machine is typed.
+  [[nodiscard]] std::atomic<std::uint32_t>* level_of_typed() const {
+    return versions_.level_of_typed.get();
+  }
   [[nodiscard]] std::uint32_t ticks_in(std::chrono::milliseconds time) const {
     return static_cast<std::uint32_t>(time / engine_->options().heartbeat_interval);
   }

@@ -72,6 +72,7 @@ void GroupStatus::publish() {
   driver.read_status(raft);
   const bool relied_on_witness = status_.relies_on_witness;
   const std::uint32_t level = driver.membership()->level;
+  if (auto* const told = group_.level_of_typed(); told != nullptr && *told != level) *told = level;
   if (status_.membership != nullptr && level > status_.membership->level) {
     group_.log().log(LogLevel::info,
                      "level_raised",

@@ -4,6 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include "raftkit/detail/channel.hpp"
+
 #include "control/explain.hpp"
 #include "service/running_service.hpp"
 
@@ -17,6 +19,7 @@ struct HeldNode {
 
 [[nodiscard]] HeldNode hold(RunningService& service, GroupId group);
 [[nodiscard]] Error not_running(RunningService& service, GroupId group);
+[[nodiscard]] Result<detail::KeyGroups> key_groups_of(const placement::Placement& cluster);
 
 /// Measures one call for the histogram of its kind and outcome.
 class Stopwatch {

@@ -48,15 +48,20 @@ Result<ClusterStatus> Service::cluster_status() const {
 }
 
 /// A host whose options have another range than the cluster serves no call.
+Result<detail::KeyGroups> serving::key_groups_of(const placement::Placement& cluster) {
+  const PlacementOptions& own = cluster.options();
+  if (own.groups > 0) return detail::KeyGroups{own.first_group, own.groups};
+  if (const auto range = cluster.list()->fixed_range())
+    return detail::KeyGroups{range->first, range->count};
+  return Error(Errc::invalid_option, "a key needs PlacementOptions::groups, which is 0");
+}
+
 Result<GroupId> Service::group_of(std::string_view key) const {
   const placement::Placement* cluster = service_->cluster();
   if (cluster == nullptr) return not_placed();
-  const PlacementOptions& own = cluster->options();
-  const auto range = own.groups > 0 ? placement::GroupRange{own.first_group, own.groups}
-                                    : cluster->list()->fixed_range();
-  if (!range)
-    return Error(Errc::invalid_option, "group_of() needs PlacementOptions::groups, which is 0");
-  return GroupId{range->first.value + crc32c(std::as_bytes(std::span(key))) % range->count};
+  const auto groups = serving::key_groups_of(*cluster);
+  if (!groups) return groups.error();
+  return GroupId{groups->first.value + crc32c(std::as_bytes(std::span(key))) % groups->count};
 }
 
 Result<void> Service::add_groups(const std::vector<GroupId>& groups, const CallLimits& limits) {

@@ -263,14 +263,14 @@ Result<std::unique_ptr<SnapshotSink>> SessionStateMachine::restore(const Snapsho
 
 CommandVersions in_sessions(CommandVersions versions) {
   if (!versions.of) return versions;
-  return {versions.newest, [of = std::move(versions.of)](const Bytes& payload) -> std::uint32_t {
-            const auto stamped = sessions::decode_committed_request(payload);
-            if (!stamped) return 0;
-            if (const auto* plain = std::get_if<PlainCommand>(&stamped->request))
-              return of(plain->command);
-            const auto* command = std::get_if<SessionCommand>(&stamped->request);
-            return command == nullptr ? 0 : of(command->command);
-          }};
+  versions.of = [of = std::move(versions.of)](const Bytes& payload) -> std::uint32_t {
+    const auto stamped = sessions::decode_committed_request(payload);
+    if (!stamped) return 0;
+    if (const auto* plain = std::get_if<PlainCommand>(&stamped->request)) return of(plain->command);
+    const auto* command = std::get_if<SessionCommand>(&stamped->request);
+    return command == nullptr ? 0 : of(command->command);
+  };
+  return versions;
 }
 
 }  // namespace raftkit

@@ -32,6 +32,8 @@ if(TARGET raftkit_rocksdb)
   target_include_directories(service-bench PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(service-bench PRIVATE raftkit::raftkit raftkit::rocksdb raftkit_warnings)
   raftkit_uses_asio(service-bench)
+  add_executable(placed-host placed_host.cpp)
+  target_link_libraries(placed-host PRIVATE raftkit::raftkit raftkit::rocksdb raftkit_warnings)
 endif()
 
 add_executable(core-bench core_bench.cpp)

@@ -17,7 +17,7 @@ for file in CMakeLists.txt main.cpp three_nodes.cpp; do
   text=$(block "$file")
   echo "$text" >"$file"
 done
-cp "$root/examples/counter/counter.cpp" .
+cp "$root/examples/tally/tally.cpp" .
 for target in lines three_nodes; do block "$target target" >>CMakeLists.txt; done
 if [ $# -gt 2 ]; then
   block FetchContent | sed "s|GIT_REPOSITORY URL|GIT_REPOSITORY $3|; s|GIT_TAG COMMIT|GIT_TAG $4|" >fetch.txt
@@ -36,7 +36,7 @@ if [ "$(grep -xE 'kept|hello' output)" != "$(printf 'kept\nhello')" ] || grep -i
   exit 1
 fi
 peer=http://127.0.0.1:$((port / 10 + 1))1
-echo 2 x 3 | timeout 60 build/counter --name counter --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" 2>counter.log |
-  diff <(printf '%s\n' 2 'that is no number' 5) -
+echo ann ann "?bob" | timeout 60 build/tally --name tally --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" 2>tally.log |
+  diff <(printf '%s\n' 1 2 0) -
 counted=$(timeout 60 build/three_nodes)
 diff <(echo 'node 3 has counted 1') - <<<"$counted"

@@ -45,7 +45,7 @@ try_conan() {
   ensure_tool conan
   export CONAN_HOME=$scratch/conan
   "$tool" profile detect
-  printf '%s\n' '[platform_requires]' boost/1.74.0 nlohmann_json/3.11.2 openssl/3.0.0 spdlog/1.10.0 yaml-cpp/0.7.0 \
+  printf '%s\n' '[platform_requires]' boost/1.74.0 msgpack-cxx/4.1.3 nlohmann_json/3.11.2 openssl/3.0.0 spdlog/1.10.0 yaml-cpp/0.7.0 \
     '[platform_tool_requires]' cmake/4.4.0 '[conf]' "tools.build:jobs=$jobs" \
     'tools.cmake.cmaketoolchain:extra_variables={"CMAKE_CXX_FLAGS_RELEASE": {"value": "-O0", "cache": True, "type": "STRING"}}' \
     >>conan/profiles/default
@@ -60,7 +60,7 @@ try_vcpkg() {
   VCPKG_ROOT=${VCPKG_ROOT:-$(realpath "${tool%/*}/../share/vcpkg")}
   export VCPKG_ROOT VCPKG_FORCE_SYSTEM_BINARIES=1 VCPKG_DISABLE_METRICS=1 VCPKG_BINARY_SOURCES=clear VCPKG_MAX_CONCURRENCY=$jobs
   local name version
-  for name in boost-asio boost-beast boost-crc boost-nowide boost-system nlohmann-json openssl spdlog yaml-cpp; do
+  for name in boost-asio boost-beast boost-crc boost-nowide boost-system msgpack nlohmann-json openssl spdlog yaml-cpp; do
     mkdir -p "system/$name"
     echo "{\"name\": \"$name\", \"version\": \"1\"}" >"system/$name/vcpkg.json"
     echo 'set(VCPKG_POLICY_EMPTY_PACKAGE enabled)' >"system/$name/portfile.cmake"

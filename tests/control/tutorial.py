@@ -17,7 +17,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "scenario"))
 from harness import pages
 
 PAGE = "docs/tutorial.md"
-EXAMPLES = ["counter/counter.cpp", "counter/lease.cpp", "rocksdb/word_counts.hpp", "rocksdb/sharded.cpp"]
+EXAMPLES = ["tally/tally.cpp", "booking/booking.hpp", "booking/main.cpp", "booking/test.cpp"]
 PRINTS = re.compile(r"^(.*?) +# prints (.*)$", re.MULTILINE)
 SECONDS = 240
 

@@ -127,3 +127,11 @@ wrong_simulator(unconfirmed_reads M21-read-without-a-quorum "linearizable reads"
 wrong_simulator(early_acknowledgement M11-acknowledged-before-durable "persist before send")
 raftkit_test(property/simulation_shrinks_with_groups
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation_shrinks.sh $<TARGET_FILE:raftkit-sim-wrong-early_acknowledgement>)
+
+if(TARGET raftkit_rocksdb)
+  add_executable(typed-shop typed_shop.cpp)
+  target_include_directories(typed-shop PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+  target_link_libraries(typed-shop PRIVATE raftkit::raftkit raftkit::rocksdb raftkit::testing raftkit_warnings)
+  raftkit_test(property/simulated_typed COMMAND $<TARGET_FILE:typed-shop> {seed} 16)
+  raftkit_test(property/simulated_typed_many TIMEOUT 3600 COMMAND $<TARGET_FILE:typed-shop> {seed} 1000)
+endif()

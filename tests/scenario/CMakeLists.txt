@@ -163,3 +163,7 @@ set_tests_properties(cluster/go_clients PROPERTIES RUN_SERIAL ON)  # Its judges 
 judged_by(npm_clients 300)
 judged_by(python_clients 300)
 judged_by(auth_clients 300 --program ${RAFTKIT_GO_CLIENTS} NEEDS go-programs)
+
+add_executable(lease lease.cpp)
+target_link_libraries(lease PRIVATE raftkit::raftkit raftkit_warnings)
+raftkit_test_code(lease)

@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 
 conda_packages=(
-  gxx cmake ninja pkg-config libboost-devel libprotobuf openssl nlohmann_json leveldb spdlog yaml-cpp prometheus-cpp libnghttp2 snappy zlib
+  gxx cmake ninja pkg-config libboost-devel libprotobuf openssl nlohmann_json msgpack-cxx leveldb spdlog yaml-cpp prometheus-cpp libnghttp2 snappy zlib
   libxcrypt libsqlite rocksdb
 )
 

@@ -95,7 +95,7 @@ try_conda_forge() {
 }
 
 try_aarch64() {
-  local library packages=g++-aarch64-linux-gnu,qemu-user,ninja-build,ccache,patch,python3,protobuf-compiler,catch2,nlohmann-json3-dev
+  local library packages=g++-aarch64-linux-gnu,qemu-user,ninja-build,ccache,patch,python3,protobuf-compiler,catch2,nlohmann-json3-dev,libmsgpack-cxx-dev
   for library in pkgconf libboost-dev libprotobuf-dev libssl-dev libleveldb-dev libspdlog-dev libyaml-cpp-dev \
     prometheus-cpp-dev libcrypt-dev libnghttp2-dev libsnappy-dev zlib1g-dev librapidcheck-dev libsqlite3-dev; do
     packages+=,$library:arm64

@@ -23,7 +23,7 @@ counts() {
 }
 
 mkdir -p build
-refused 'apt install libleveldb-dev libspdlog-dev libyaml-cpp-dev prometheus-cpp-dev' -S .
+refused 'apt install libleveldb-dev libspdlog-dev libyaml-cpp-dev prometheus-cpp-dev libmsgpack-cxx-dev' -S .
 cmake -B build/library -DRAFTKIT_BUILD_EXAMPLES=OFF -DRAFTKIT_BUILD_TESTS=OFF
 cmake --build build/library
 cmake --install build/library --prefix build/installed >/dev/null

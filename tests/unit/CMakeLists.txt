@@ -79,6 +79,17 @@ if(TARGET raftkit_rocksdb)
   unit_program(rocksdb FOLDERS rocksdb LIBRARIES raftkit::raftkit raftkit::rocksdb raftkit_testing_disk)
   raftkit_uses_asio(unit_rocksdb)
   raftkit_test(property/rocksdb_many_options TIMEOUT 1800 COMMAND $<TARGET_FILE:unit_rocksdb> [many_options])
+
+  add_custom_command(OUTPUT ${generated}/seat.pb.cc ${generated}/seat.pb.h VERBATIM
+    COMMAND protobuf::protoc --cpp_out ${generated} -I ${CMAKE_CURRENT_SOURCE_DIR}/typed seat.proto
+    DEPENDS typed/seat.proto)
+  add_library(seat_proto STATIC ${generated}/seat.pb.cc ${generated}/seat.pb.h)
+  target_compile_options(seat_proto PRIVATE -w)
+  target_include_directories(seat_proto SYSTEM PUBLIC ${generated})
+  target_link_libraries(seat_proto PUBLIC protobuf::libprotobuf)
+  unit_program(typed FOLDERS typed LIBRARIES raftkit::raftkit raftkit::rocksdb raftkit_testing_disk rapidcheck seat_proto)
+  raftkit_uses_asio(unit_typed)
+  raftkit_waiting_tests(unit/typed)
 endif()
 
 # These run in virtual time.
@@ -95,6 +106,8 @@ if(NOT RAFTKIT_SANITIZE)
   list(TRANSFORM boost_options PREPEND -I)
   raftkit_test(unit/asio_macros COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/guest/asio_macros.sh ${CMAKE_CXX_COMPILER}
                                         $<TARGET_FILE:raftkit_base> -I${PROJECT_SOURCE_DIR}/include ${boost_options})
+  raftkit_test(unit/typed_mistakes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/guest/typed_mistakes.sh ${CMAKE_CXX_COMPILER}
+                                           -I${PROJECT_SOURCE_DIR}/include ${boost_options})
   raftkit_test(unit/mistakes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/guest/mistakes.sh ${CMAKE_CXX_COMPILER}
                                      -I${PROJECT_SOURCE_DIR}/include ${boost_options})
 endif()

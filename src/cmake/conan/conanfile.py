@@ -17,7 +17,8 @@ FEATURES: dict[str, dict[str, str]] = {
     "with_rocksdb": {"RocksDB": "rocksdb/[>=7.8]"},
 }
 # In the order in which a linker needs them.
-LAYERS = "testing rocksdb assembly prometheus logging config runtime transport storage wal sessions tls wire hub driver core base".split()
+LAYERS = ("testing rocksdb assembly prometheus logging config typed msgpack runtime transport storage wal sessions tls wire hub driver core "
+          "base").split()
 
 
 class Raftkit(ConanFile):
@@ -51,6 +52,7 @@ class Raftkit(ConanFile):
         for reference in wanted:  # raftkit's CMake package looks for each of them.
             self.requires(reference, transitive_headers=True, transitive_libs=True)
         self.requires("nlohmann_json/[>=3.11 <4]", visible=False)
+        self.requires("msgpack-cxx/[>=4.1]", visible=False)
 
     def build_requirements(self) -> None:
         self.tool_requires("cmake/[>=4.4]")

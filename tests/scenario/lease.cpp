@@ -1,11 +1,11 @@
-// A replicated lock that frees itself after two seconds, the second program of docs/tutorial.md.
+// A replicated lock that frees itself after two seconds, with a timer on bytes.
 // Each word of the input is a name that tries to take the lock, or `wait`.
 #include <iostream>
 #include <sstream>
 
 #include "raftkit/service.hpp"
 
-using namespace raftkit;  // NOLINT(google-build-using-namespace): as in the tutorial
+using namespace raftkit;  // NOLINT(google-build-using-namespace): as in a small program
 
 namespace {
 
