@@ -4,14 +4,14 @@
 # the lane `ci`.
 set(RAFTKIT_LANE_quick
   "unit/(base|core|driver|sessions|shared_log|storage|wire|config|logging|tls|transport|host|hub|witness|guest|service|rocksdb)"
-  "unit/(placement|control|timers|placed_service|placed_founding|typed)"
+  "unit/(placement|control|timers|placed_service|placed_founding|typed|client)"
   "conformance/.*" "property/(simulation|simulated_(hosts|moves|placement))_brief"
   "cluster/quickstart" "tidy/(layers|functions|links)")
 
 # The long tests, by the step of .ci/release or the part of .ci/long that runs them. The first that matches has the test.
 set(RAFTKIT_LONG_PARTS simulations faults upgrade packages seeds clusters older ways)
 set(RAFTKIT_PART_simulations "property/.*_release")
-set(RAFTKIT_PART_faults "cluster/(faults_long|witness_under_faults_3|placed_faults|placed_full_disks.*|kubernetes|.*_quarter)")
+set(RAFTKIT_PART_faults "cluster/(faults_long|witness_under_faults_3|placed_faults|client_faults|placed_full_disks.*|kubernetes|.*_quarter)")
 set(RAFTKIT_PART_upgrade "cluster/(mixed_versions|quota_upgrade)" "cluster/(released_data|placed_upgrade)_${RAFTKIT_PREVIOUS_VERSION}")
 set(RAFTKIT_PART_packages "package/(containers|debian|on_bare_debian|released_examples|outside_(queue|sqlite|metastore|respkv|workq|seats|catalog))")
 set(RAFTKIT_PART_seeds "property/(.*_model_large|.*_many.*)")
@@ -22,11 +22,11 @@ set(RAFTKIT_PART_older "cluster/((older_data|released_data|placed_upgrade)_.*|ve
 set(RAFTKIT_PART_ways "package/way_.*")
 
 # What .ci/release runs once more under each sanitizer. sharded_word_count is a placed cluster of Services on RocksDB.
-set(sanitized "sanitizer/.*" "unit/(service|placed_service|placed_founding|control|typed)"
+set(sanitized "sanitizer/.*" "unit/(service|placed_service|placed_founding|control|typed|client)"
               "cluster/(linearizable_brief|rights|site_loss|round_trips|jobs_backup|host_repairs|encryption|sharded_word_count)")
 set(RAFTKIT_LANE_tsan ${sanitized} "unit/(host|transport)")
 set(RAFTKIT_LANE_asan ${sanitized} "unit/(core|driver|storage)"
-                      "fuzz/(messages|requests|snapshot_stream|wal_records|history_block|jwt|simple_token)")
+                      "fuzz/(messages|requests|client_calls|snapshot_stream|wal_records|history_block|jwt|simple_token)")
 # .ci/long leaves these out under ThreadSanitizer, because each core or simulated cluster runs on one thread. One simulation
 # remains: property/simulation, which may use LevelDB, and runs two seeds at once.
 set(RAFTKIT_LANE_sequential

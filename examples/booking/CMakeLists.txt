@@ -9,5 +9,8 @@ endif()
 add_executable(booking main.cpp)
 target_link_libraries(booking PRIVATE raftkit::raftkit raftkit::rocksdb $<TARGET_NAME_IF_EXISTS:raftkit_warnings>)
 
+add_executable(booking-client client.cpp)
+target_link_libraries(booking-client PRIVATE raftkit::client $<TARGET_NAME_IF_EXISTS:raftkit_warnings>)
+
 add_executable(booking-test test.cpp)
 target_link_libraries(booking-test PRIVATE raftkit::testing $<TARGET_NAME_IF_EXISTS:raftkit_warnings>)

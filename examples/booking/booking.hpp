@@ -51,7 +51,7 @@ struct Booking {
   static Hold::Answer apply(const Hold& hold, raftkit::Database& db) {
     if (db.get<Seat>(hold.seat)) return std::unexpected(Refusal::taken);
     db.put(hold.seat, Seat{hold.customer});
-    db.set_timer(hold.seat, db.now() + hold.lasts, Release{hold.seat});
+    db.set_timer(hold.seat, hold.lasts, Release{hold.seat});
     return {};
   }
 

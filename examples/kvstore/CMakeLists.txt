@@ -82,7 +82,7 @@ kvstore_layer(server
           rpc/leases/lease_service.cpp
           rpc/locks/lock_waiter.cpp rpc/locks/election_service.cpp rpc/locks/leader_observer.cpp rpc/locks/local_watch.cpp
           rpc/locks/lock_service.cpp
-          http/access.cpp http/client_address.cpp http/target.cpp http/timed_stream.cpp http/websocket.cpp
+          http/client_address.cpp http/target.cpp http/timed_stream.cpp http/websocket.cpp
           gateway/json_call.cpp gateway/json_error.cpp gateway/json_gateway.cpp gateway/json_stream.cpp gateway/paths.cpp
           metrics/auth_metrics.cpp metrics/call_metrics.cpp metrics/checks.cpp metrics/member_metrics.cpp metrics/metrics_page.cpp metrics/probes.cpp
           metrics/process_metrics.cpp metrics/raft_metrics.cpp metrics/slow_operation_log.cpp

@@ -66,6 +66,8 @@ enum class Errc {
   /// StateMachine::answer_query() has returned an error of another category than raftkit's. The
   /// message has its text, category and value.
   query_refused = 18,
+  /// ClientPortOptions::admit has refused the request of a client.
+  permission_denied = 19,
 
   // Why a node cannot start or go on.
   storage_failed = 20,  ///< a write or sync failed: what is durable is unknown, the node is done

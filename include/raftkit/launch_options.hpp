@@ -63,6 +63,32 @@ struct ControlOptions {
   std::vector<TlsOptions> watched_tls = {};
 };
 
+class ClientCall;
+
+/// The port on which a typed machine serves raftkit::connect(), and clients in other languages.
+/// start_program() sets the first five fields from etcd's flags.
+struct ClientPortOptions {
+  /// --listen-client-urls
+  std::vector<config::Url> listen_urls = config::parse_url_list("http://localhost:2379").value();
+  /// --advertise-client-urls. If it is empty, clients are told `listen_urls`, which then cannot
+  /// have a wildcard address.
+  std::vector<config::Url> advertise_urls = {};
+  /// --cert-file, --key-file, --trusted-ca-file and the like.
+  config::PortTls tls = {};
+  /// --cors: the origins whose web pages may call.
+  std::vector<std::string> origins = {};
+  /// --host-whitelist: the names that requests without TLS may have in their Host header. If it is
+  /// empty, all may.
+  std::vector<std::string> host_whitelist = {};
+  /// The most connections. The port never takes more than half of the process's descriptors.
+  std::size_t max_connections = 10'000;
+  /// The memory for the requests and the answers on their way. One address gets half of it at most.
+  std::size_t max_held_bytes = std::size_t{256} << 20;
+  /// Decides on each request of a client, who gets an error or an exception as permission_denied.
+  /// It runs on the port's one thread, so it must not block. If it is empty, all may do anything.
+  std::function<Result<void>(const ClientCall&)> admit = {};
+};
+
 /// The options with which launch() or Service::start() starts a member.
 struct LaunchOptions {
   /// The member's name, directory, addresses and other command-line options. launch() completes and
@@ -111,6 +137,9 @@ struct LaunchOptions {
   ControlOptions control = {};
   /// Lets --force-new-cluster split a cluster whose quorum answers, as etcd does.
   bool may_split_cluster = false;
+  /// With a value, Service::start<Machine>() opens the client port. Set it before start_program(),
+  /// to get its flags.
+  std::optional<ClientPortOptions> clients = {};
 };
 
 /// The arguments of launch_host().
@@ -183,6 +212,9 @@ struct HostLaunchOptions {
   /// `placement`. Every host in --initial-cluster needs the same data for all groups, until they
   /// are founded. It runs on the threads that call `state_machine`, and again after an error.
   std::function<Result<Seed>(GroupId)> seed = {};
+  /// With a value, Service::start<Machine>() opens the client port. Set it before start_program(),
+  /// to get its flags.
+  std::optional<ClientPortOptions> clients = {};
 };
 
 /// The exit status of a member that was removed from the cluster. Restarting such a member is

@@ -50,6 +50,7 @@ enum class Idempotent : std::uint8_t {
     case Errc::command_too_large:
     case Errc::level_too_low:
     case Errc::query_refused:
+    case Errc::permission_denied:
     case Errc::peer_not_found:
     case Errc::invalid_argument:
     case Errc::not_supported:

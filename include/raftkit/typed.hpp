@@ -21,6 +21,8 @@
 #include <utility>
 #include <variant>
 
+#include "raftkit/client.hpp"
+#include "raftkit/client_call.hpp"
 #include "raftkit/service.hpp"
 #include "raftkit/typed_client.hpp"
 

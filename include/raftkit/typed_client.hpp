@@ -60,6 +60,8 @@ class Client {
   /// read.
   /// - invalid_argument: validate() has refused the request, or its group is not clear.
   /// - level_too_low: The request, or a field that it sets, is newer than the group's level.
+  /// - permission_denied: ClientPortOptions::admit has refused a client outside the cluster.
+  /// - cluster_mismatch: The URLs of connect() now lead to another cluster, such as a restored one.
   /// - Those of Replica::propose() for a command, and those of Replica::query() for a query.
   template <class Request, class Done = detail::Wait>
   [[nodiscard]] auto call(const Request& request,

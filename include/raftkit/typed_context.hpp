@@ -3,6 +3,7 @@
 // Tier: start.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -50,8 +51,6 @@ class Context {
   /// a timer with the same key. Timers that are due run in the order of their times, and then of
   /// their keys. If the command's type is newer than the level, the call does nothing, as an older
   /// replica would. It throws std::logic_error if the machine's `Requests` lack that type.
-  ///
-  ///     context.set_timer(seat, context.now() + 10min, Release{seat});
   template <class Command>
   void set_timer(std::string_view key, ClusterTime at, const Command& command) {
     static_assert(detail::HasNumber<Command> && !detail::HasAnswer<Command>,
@@ -59,6 +58,17 @@ class Context {
     FieldLevel fields(level());
     std::string body = Codec<Command>::encode(command, fields);
     store_timer(key, at, &detail::kTagOf<Command>, body, fields);
+  }
+  /// Sets the timer to `delay` from now. No delay is too long.
+  ///
+  ///     context.set_timer(seat, 10min, Release{seat});
+  template <class Command, std::integral Count, class Period>
+  void set_timer(std::string_view key,
+                 std::chrono::duration<Count, Period> delay,
+                 const Command& command) {
+    constexpr std::chrono::years longest{1'000'000};
+    const auto bounded = std::clamp<std::chrono::duration<double, std::milli>>(delay, {}, longest);
+    set_timer(key, now() + std::chrono::ceil<std::chrono::milliseconds>(bounded), command);
   }
   /// Ends the timer with this key, if there is one. Its command is then never applied.
   void cancel_timer(std::string_view key);

@@ -17,6 +17,7 @@
 #include <boost/asio/strand.hpp>
 
 #include "raftkit/detail/text.hpp"
+#include "raftkit/http_access.hpp"
 #include "raftkit/launch_host.hpp"
 #include "raftkit/logging.hpp"
 #include "raftkit/version.hpp"
@@ -142,10 +143,25 @@ void poll_for_failure(const std::shared_ptr<Shutdown<Host>>& shutdown) {
   timer->async_wait([timer, shutdown](error_code) { poll_for_failure(shutdown); });
 }
 
+void add_client_port_options(config::OptionTable& table, ClientPortOptions& clients) {
+  table.add({.name = "listen-client-urls",
+             .group = "Member",
+             .help = "Comma-separated URLs on which this member serves clients."},
+            config::bind(clients.listen_urls));
+  table.add({.name = "advertise-client-urls",
+             .group = "Clustering",
+             .help = "Comma-separated URLs at which clients reach this member. The default is "
+                     "--listen-client-urls, unless that has a wildcard address."},
+            config::bind(clients.advertise_urls));
+  config::add_port_tls(table, config::PortUse::clients, clients.tls);
+  config::add_http_access(table, clients.origins, clients.host_whitelist);
+}
+
 template <class Options>
 void add_raftkits_options(config::OptionTable& table, Options& options) {
   const config::GuardedOptions guarded(table);
   config::add_member_options(table, options.member);
+  if (options.clients) add_client_port_options(table, *options.clients);
   table.add({.name = "notify-systemd",
              .group = "Member",
              .help = "Report readiness to systemd, as a unit with Type=notify expects."},

@@ -1,6 +1,6 @@
 raftkit_layer(base
   COMPONENT core
-  SOURCES asio_check.cpp assert.cpp bytes.cpp digest_sources.cpp error.cpp event.cpp heritage.cpp membership.cpp membership_change.cpp message.cpp
+  SOURCES asio_check.cpp assert.cpp bytes.cpp digest_sources.cpp envelope.cpp error.cpp event.cpp heritage.cpp membership.cpp membership_change.cpp message.cpp
           metric_names.cpp numbers.cpp protobuf_wire.cpp session_use.cpp sinks.cpp state_machine.cpp text/escapes.cpp text/format.cpp
           text/host_port.cpp text/lookalike.cpp text/percent.cpp text/text.cpp text/url.cpp utf8.cpp verdict.cpp witness_state_machine.cpp
   PUBLIC Boost::headers)

@@ -26,6 +26,7 @@ const char* sentence(Errc code) {
     case Errc::not_caught_up: return "the learner has not caught up with the leader";
     case Errc::damaged: return "the state of this replica is damaged or differs from the others; use another member";
     case Errc::query_refused: return "the state machine has refused the query";
+    case Errc::permission_denied: return "the program does not permit this client's request";
     case Errc::level_too_low: return "the command is newer than the group's level; upgrade all members, and end any hold of the level";
     case Errc::is_witness: return "the member is a witness, which holds no data and never leads; use a data member";
     case Errc::storage_failed: return "the log store failed; restart the node";

@@ -30,7 +30,7 @@ inline constexpr bool kIs<Template<Parts...>, Template> = true;
 template <class T>
 inline constexpr bool kIsNumber = std::is_integral_v<T> || std::is_enum_v<T>;
 template <class T>
-inline constexpr bool kIsId = std::is_base_of_v<detail::StrongInt<T>, T>;
+inline constexpr bool kIsId = std::is_base_of_v<raftkit::detail::StrongInt<T>, T>;
 
 template <class Record>
 auto fields_of(Record& record) {

@@ -128,6 +128,8 @@ endfunction()
 raftkit_pkg_config(raftkit-core "raftkit's Raft protocol core (RawNode), which uses no threads, files or sockets" raftkit_core)
 raftkit_pkg_config(raftkit-node "raftkit's Node with the TCP transport and the write-ahead log"
                    raftkit_runtime raftkit_transport raftkit_wal)
+raftkit_pkg_config(raftkit-client "raftkit's client for programs outside a cluster" raftkit_client)
+install(FILES client/client.proto DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/raftkit COMPONENT raftkit_library)
 if(TARGET raftkit_testing)
   raftkit_pkg_config(raftkit-testing "raftkit's cluster simulator and conformance suites" raftkit_testing)
 endif()

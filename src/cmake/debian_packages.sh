@@ -16,6 +16,7 @@ quick_test_packages=(catch2 librapidcheck-dev libprotobuf-dev libgrpc++-dev prot
 # All tests.
 test_packages=(
   "${quick_test_packages[@]}" golang-go golang-etcd-server-dev python3-etcd3gw
+  python3-protobuf python3-msgpack mypy # for examples/python
   clang-format-22 systemd systemd-container jq shellcheck e2fsprogs iproute2
   faketime nftables strace make file dpkg-dev mount openssl doxygen
   spin gcc # for tests/model

@@ -9,10 +9,7 @@ namespace raftkit::control {
 void Connection::start(Reader reader) {
   reader_ = std::move(reader);
   limit_time();
-  if (!stream_.is_encrypted()) return read();
-  stream_.async_handshake([self = shared_from_this()](const Result<void>& done) {
-    done ? self->read() : self->close();
-  });
+  read();
 }
 
 void Connection::limit_time() {
@@ -70,17 +67,22 @@ void Connection::close() {
   stream_.close();
 }
 
-Listener::Listener(transport::tcp::acceptor acceptor, Open open)
-    : acceptor_(std::move(acceptor)), open_(std::move(open)) {
+Acceptor::Acceptor(transport::tcp::acceptor acceptor, std::function<void(Stream::Socket)> admit)
+    : acceptor_(std::move(acceptor)), admit_(std::move(admit)) {
   acceptor_.non_blocking(true);
   await_client();
 }
 
-void Listener::await_client() {
+void Acceptor::await_client() {
   acceptor_.async_wait(transport::tcp::acceptor::wait_read, [this](error_code cancelled) {
     if (cancelled) return;
     const int descriptor = transport::accept_descriptor(acceptor_);
-    if (descriptor >= 0) admit(descriptor);
+    if (descriptor >= 0) {
+      Stream::Socket socket(acceptor_.get_executor());
+      error_code failed;
+      socket.assign(transport::tcp::v4(), descriptor, failed);
+      failed ? (void)::close(descriptor) : admit_(std::move(socket));
+    }
     // Without a free descriptor, the socket stays readable.
     pause_.expires_after(std::chrono::milliseconds(descriptor >= 0 ? 0 : 100));
     pause_.async_wait([this](error_code ended) {
@@ -89,13 +91,13 @@ void Listener::await_client() {
   });
 }
 
-void Listener::admit(int descriptor) {
+Listener::Listener(transport::tcp::acceptor acceptor, Open open)
+    : open_(std::move(open)),
+      acceptor_(std::move(acceptor), [this](Stream::Socket socket) { admit(std::move(socket)); }) {}
+
+void Listener::admit(Stream::Socket socket) {
   constexpr std::size_t max_connections = 64;
-  Stream::Socket socket(acceptor_.get_executor());
-  error_code failed;
-  socket.assign(transport::tcp::v4(), descriptor, failed);
-  if (failed) (void)::close(descriptor);
-  const auto opened = failed ? nullptr : open_(std::move(socket));
+  const auto opened = open_(std::move(socket));
   if (opened == nullptr) return;
   std::erase_if(connections_, [](const auto& each) { return each.expired(); });
   connections_.push_back(opened);

@@ -45,6 +45,20 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::stop_source work_{std::nostopstate};
 };
 
+/// Gives each new connection to a function. Owner: the executor's thread.
+class Acceptor {
+ public:
+  /// The socket of `acceptor` may also be a Unix socket.
+  Acceptor(transport::tcp::acceptor acceptor, std::function<void(Stream::Socket)> admit);
+
+ private:
+  void await_client();
+
+  transport::tcp::acceptor acceptor_;
+  boost::asio::steady_timer pause_{acceptor_.get_executor()};
+  std::function<void(Stream::Socket)> admit_;
+};
+
 /// At its limit, a new connection closes the oldest one without work. Owner: the control thread.
 class Listener {
  public:
@@ -55,13 +69,11 @@ class Listener {
   Listener(transport::tcp::acceptor acceptor, Open open);
 
  private:
-  void await_client();
-  void admit(int descriptor);
+  void admit(Stream::Socket socket);
 
-  transport::tcp::acceptor acceptor_;
-  boost::asio::steady_timer pause_{acceptor_.get_executor()};
   Open open_;
   std::vector<std::weak_ptr<Connection>> connections_;
+  Acceptor acceptor_;
 };
 
 }  // namespace raftkit::control

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "raftkit/program.hpp"
-
 #include "base/no_throw.hpp"
 #include "control/show.hpp"
 
@@ -43,60 +41,39 @@ Result<void> StatusPort::listen(const config::MemberOptions& member,
     return Error(Errc::invalid_option,
                  "TLS for the status page needs an https URL in --listen-status-urls, "
                  "--status-cert-file and --status-key-file");
+  std::shared_ptr<Tls> tls;
   if (has_https) {
     options.client_cert_auth = options.client_cert_auth || !options.trusted_ca_file.empty();
     auto opened = Tls::open(options, log);
     if (!opened)
       return Error(opened.error().code(), "TLS for the status page: " + opened.error().message());
-    tls_ = *std::move(opened);
+    tls = *std::move(opened);
   }
   if (auto valid = config::check_listen_urls("listen-status-urls", member.listen_status_urls, true);
       !valid)
     return valid;
-  std::vector<config::Url> urls = member.listen_status_urls;
-  std::stable_partition(
-      urls.begin(), urls.end(), [](const auto& url) { return transport::opens_early(url.host()); });
-  for (const config::Url& url : urls) {
-    auto acceptor = raftkit::listen(executor_, url, "listen-status-urls");
-    if (!acceptor) return std::move(acceptor).error();
-    listeners_.emplace_back(*std::move(acceptor),
-                            [this, is_encrypted = url.is_encrypted()](Stream::Socket socket) {
-                              return open(is_encrypted ? Stream(tls_->accepted(std::move(socket)))
-                                                       : Stream(std::move(socket)));
-                            });
-  }
-  return {};
+  const HttpServer::Limits limits{
+      .connections = 64, .body_bytes = 64 << 10, .held_bytes = 256 << 20};
+  const auto serve = [this](const auto& request,
+                            const auto& /*caller*/,
+                            HttpServer::Respond respond) { enqueue(request, std::move(respond)); };
+  auto bound = server_.emplace(executor_, limits, serve, log)
+                   .listen(member.listen_status_urls, "listen-status-urls");
+  if (bound) server_->start(std::move(tls));
+  return bound;
 }
 
-std::shared_ptr<Connection> StatusPort::open(Stream stream) {
-  auto connection = std::make_shared<Connection>(std::move(stream));
-  connection->start([this, reader = transport::HttpRequestReader()](
-                        Connection& client, std::string_view bytes) mutable {
-    const auto request = reader.feed(std::as_bytes(std::span(bytes)));
-    if (request && !*request) return true;
-    request ? enqueue(request->value(), client.weak_from_this())
-            : client.finish(to_text(transport::refusal(request.error())));
-    return false;
-  });
-  return connection;
-}
-
-void StatusPort::enqueue(const transport::HttpRequest& request,
-                         const std::weak_ptr<Connection>& client) {
+void StatusPort::enqueue(const transport::HttpRequest& request, HttpServer::Respond respond) {
   boost::asio::post(
       request.target == "/status.json" || request.target == "/metrics" ? surveys_ : others_,
-      [this, path = request.target, method = request.method, client] {
-        if (client.expired()) return;
+      [this, path = request.target, method = request.method, respond = std::move(respond)] {
         const auto made = base::no_throw(Errc::io_error, [&]() -> Result<HttpResponse> {
           return method == "GET" || method == "HEAD" || method == "OPTIONS"
                      ? answer(path)
                      : response(405, "this port is read-only\n");
         });
-        std::string text =
-            to_text(made ? *made : response(500, "the member has failed to make this page\n"));
-        if (method == "HEAD") text.resize(text.find("\r\n\r\n") + 4);
-        boost::asio::post(executor_, [client, text = std::move(text)]() mutable {
-          if (const auto waiting = client.lock()) waiting->finish(std::move(text));
+        respond([made] {
+          return made.value_or(response(500, "the member has failed to make this page\n"));
         });
       });
 }

@@ -2,12 +2,12 @@
 #pragma once
 
 #include <atomic>
-#include <list>
+#include <optional>
 #include <utility>
 
 #include <boost/asio/thread_pool.hpp>
 
-#include "control/listener.hpp"
+#include "control/http_server.hpp"
 #include "control/target.hpp"
 #include "transport/http/http.hpp"
 
@@ -30,8 +30,7 @@ class StatusPort {
   void stop() { stop_.request_stop(); }
 
  private:
-  [[nodiscard]] std::shared_ptr<Connection> open(Stream stream);
-  void enqueue(const transport::HttpRequest& request, const std::weak_ptr<Connection>& client);
+  void enqueue(const transport::HttpRequest& request, HttpServer::Respond respond);
   // These run on the two threads below.
   [[nodiscard]] transport::HttpResponse answer(const std::string& path);
   [[nodiscard]] transport::HttpResponse probe(const std::string& path) const;
@@ -39,8 +38,7 @@ class StatusPort {
   const boost::asio::any_io_executor executor_;
   Target target_;
   std::atomic<bool> is_attached_ = false;
-  std::shared_ptr<Tls> tls_;
-  std::list<Listener> listeners_;
+  std::optional<HttpServer> server_;
   std::stop_source stop_;
   // All viewers share one survey in a second. Only surveys_ uses these three.
   transport::HttpResponse surveyed_;

@@ -12,9 +12,8 @@ namespace raftkit::detail {
 namespace {
 
 struct Appender {
-  void write(const char* data, std::size_t size) {
-    bytes->append(data, size);
-  }  // NOLINT(readability-make-member-function-const): as msgpack wants it
+  // NOLINTNEXTLINE(readability-make-member-function-const): as msgpack wants it
+  void write(const char* data, std::size_t size) { bytes->append(data, size); }
 
   std::string* bytes;
 };
@@ -201,13 +200,13 @@ std::size_t Unpacker::map() {
 }
 
 std::size_t Unpacker::begin_struct() {
-  if (++depth_ > kDeepestStruct)
-    fail(format_text("structs are nested more than {} deep", kDeepestStruct));
+  if (++decoding_room.depth > decoding_room.deepest)
+    fail(format_text("structs are nested more than {} deep", decoding_room.deepest));
   return array();
 }
 
 void Unpacker::end_struct(std::size_t unknown_fields, bool may_skip) {
-  --depth_;
+  --decoding_room.depth;
   if (unknown_fields > 0 && !may_skip)
     fail("a struct has more fields than this release knows; declare a new field as raftkit::Since");
   for (std::size_t left = unknown_fields; left > 0 && next_ < items_.size(); --left) {

@@ -12,7 +12,7 @@ NodeId Way::choose(const Sight& sight) {
   std::erase_if(hosts, [&](NodeId host) { return !std::ranges::contains(sight.reachable, host); });
   std::vector<NodeId> others = sight.reachable;
   std::erase_if(others, [&](NodeId host) { return std::ranges::contains(hosts, host); });
-  if (sight.is_local_current || sight.local_leader == sight.self)
+  if (sight.is_local_current || (sight.self != NodeId{0} && sight.local_leader == sight.self))
     hosts.insert(hosts.begin(), sight.self);
   if (!others.empty() && (rounds_ > 0 || hosts.empty()))
     hosts.push_back(others[rounds_ % others.size()]);

@@ -15,7 +15,7 @@ class Way {
  public:
   /// What a host knows at the moment of a call.
   struct Sight {
-    NodeId self;
+    NodeId self;  ///< or 0 for a client outside the cluster
     bool is_local_current = false;
     NodeId local_leader = {};            ///< the host that the local replica follows, or 0
     std::vector<NodeId> voters = {};     ///< in the list of hosts

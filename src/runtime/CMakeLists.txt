@@ -8,7 +8,8 @@ set(own   answers.cpp apply_pool.cpp apply_worker.cpp boot_clock_posix.cpp calls
           engine_peers.cpp engine_ports.cpp group.cpp group_calls.cpp group_clock.cpp group_log.cpp group_ports.cpp group_requests.cpp
           group_status.cpp group_timer.cpp group_watches.cpp
           guarded_metrics.cpp host.cpp host_drain.cpp host_groups.cpp host_options.cpp host_requests.cpp interruption.cpp node.cpp
-          node_options.cpp query_threads.cpp replica_owner.cpp requests.cpp scrubber.cpp session_attempts.cpp session_client.cpp
+          node_options.cpp query_threads.cpp replica_owner.cpp requests.cpp scrubber.cpp session_attempts.cpp session_bundles.cpp
+          session_client.cpp
           session_commands.cpp shared_watches.cpp snapshot_gate.cpp
           snapshot_room.cpp snapshot_transfers.cpp state_checks.cpp strand.cpp)
 raftkit_layer(runtime SOURCES ${own} ${placement} ${control} PUBLIC raftkit::hub raftkit::sessions Threads::Threads)

@@ -5,6 +5,7 @@
 #include "raftkit/detail/text.hpp"
 
 #include "runtime/group.hpp"
+#include "sessions/encoding.hpp"
 
 namespace raftkit::runtime {
 
@@ -42,7 +43,11 @@ Result<Bytes> Calls::count(GroupId group, const Bytes& bytes) {
   return Bytes::aliasing(owner, bytes.span());
 }
 
-void Calls::propose(GroupId group, Bytes command, const SessionClientOptions& options, Done done) {
+void Calls::propose(GroupId group,
+                    Bytes command,
+                    const SessionClientOptions& options,
+                    Done done,
+                    Bundling bundling) {
   if (command.empty()) return done(Errc::invalid_argument, {});
   const auto own = engine_.find(group);
   const auto version = check(group, own.get(), PlainCommand{command});
@@ -54,9 +59,10 @@ void Calls::propose(GroupId group, Bytes command, const SessionClientOptions& op
   }
   auto counted = count(group, command);
   if (!counted) return fail(done, counted.error());
-  auto start = [this, group, held = *std::move(counted), version = *version, options](Done begun) {
-    session_of(group, options).propose(held, version, std::move(begun));
-  };
+  auto start =
+      [this, group, held = *std::move(counted), version = *version, options, bundling](Done begun) {
+        session_of(group, options).propose(held, version, std::move(begun), bundling);
+      };
   when_open(group, options.retry_for, std::move(done), std::move(start));
 }
 
@@ -68,7 +74,10 @@ void Calls::forward(GroupId group, SessionRequest request, milliseconds retry_fo
   const auto encoded = version ? encode_session_request(request, 0) : version.error();
   const auto counted = encoded ? count(group, *encoded) : encoded;
   if (!counted) return fail(done, counted.error());
-  const milliseconds patience = is_routed() ? retry_for : milliseconds(0);
+  // A late second copy of a client's opening could bring its session back, without its answers.
+  const auto* const opening = std::get_if<OpenSession>(&request);
+  const bool may_repeat = is_routed() && (opening == nullptr || !sessions::is_for_client(*opening));
+  const milliseconds patience = may_repeat ? retry_for : milliseconds(0);
   auto start = [this, group, request = std::move(request), version, counted, patience](Done begun) {
     const auto link = link_to(group);
     SessionAttempts attempts{request, link->route->now() + patience, *version, begun.call()};

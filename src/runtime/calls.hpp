@@ -26,7 +26,11 @@ class Calls : public base::Interface {
   Calls(Engine& engine, std::size_t max_held_bytes)
       : engine_(engine), memory_(std::make_shared<MemoryShares>(max_held_bytes)) {}
 
-  void propose(GroupId group, Bytes command, const SessionClientOptions& options, Done done);
+  void propose(GroupId group,
+               Bytes command,
+               const SessionClientOptions& options,
+               Done done,
+               Bundling bundling = Bundling::never);
   /// Takes a request of a session that a client in another process keeps.
   void forward(GroupId group,
                SessionRequest request,

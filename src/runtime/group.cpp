@@ -98,8 +98,9 @@ Result<std::shared_ptr<Group>> Group::create(const std::shared_ptr<Engine>& engi
   if (!options.seed) options.seed = engine->draw_number();
   auto given = driver_options(options, parts.kind, engine->draw_number());
   // A state machine may have sessions without showing their clock, so every leader does this.
-  given.complete_command = [random = base::Random(engine->draw_number())](Bytes& command) mutable {
-    sessions::complete_opening(command, random);
+  given.complete_command = [random = base::Random(engine->draw_number()),
+                            is_typed = options.self.settings.is_typed](Bytes& command) mutable {
+    sessions::complete_opening(command, random, is_typed);
   };
   given.newest_version = parts.versions.newest;
   given.digest_version = parts.digest_version;

@@ -44,8 +44,8 @@ class Attempts : public std::enable_shared_from_this<Attempts> {
       plan_.may_be_applied = true;
     if (code == Errc::message_too_large)
       return finish(code, {SessionStatus::applied, {}, Bytes::copy_of(kAnswerTooLarge)});
-    if (Repetition::may_pass(code)) return retry(code);
-    if (code) return finish(code);
+    if (Repetition::may_pass(code)) return retry(code, result.result);
+    if (code) return finish(code, {.index = {}, .response = result.result});
     auto answer = decode_session_answer(result.result);
     if (!answer) return finish(answer.error().code());  // The state machine has no sessions.
     link_->last_use = std::max(link_->last_use, began_at_);
@@ -72,10 +72,10 @@ class Attempts : public std::enable_shared_from_this<Attempts> {
     if (plan_.call != nullptr && !plan_.may_be_applied) plan_.call->take_back();
   }
 
-  void retry(error_code code) {
+  void retry(error_code code, const Bytes& words) {
     take_back();
-    repetition_.after_pause(*link_, [self = shared_from_this(), code](bool is_sent_again) {
-      is_sent_again ? self->start() : self->finish(code);
+    repetition_.after_pause(*link_, [self = shared_from_this(), code, words](bool is_sent_again) {
+      is_sent_again ? self->start() : self->finish(code, {.index = {}, .response = words});
     });
   }
 

@@ -37,6 +37,7 @@ class SessionRoute : public base::Interface {
 
   /// Stamps and proposes one copy. `on_outcome` runs on `strand`, and never inside this call. The
   /// errors are those of Node::async_propose(), or message_too_large if the answer cannot be sent.
+  /// With an error, the result is empty, or gives the cause in words.
   virtual void propose(const boost::asio::any_io_executor& strand,
                        const SessionRequest& request,
                        const Terms& terms,

@@ -25,12 +25,15 @@ SessionCommands::SessionCommands(std::shared_ptr<SessionLink> link,
 
 void SessionCommands::propose(Bytes command,
                               std::optional<std::uint32_t> version,
-                              SessionRoute::Done done) {
+                              SessionRoute::Done done,
+                              Bundling bundling) {
   if (command.empty()) return done(Errc::invalid_argument, {});
   const Clock::time_point began = now();
   // A session that expired under a command would leave its outcome unknown.
   if (is_outdated(began)) open_.reset();
-  admit({std::move(command), version, std::move(done), began + options_.retry_for});
+  Request request{std::move(command), version, std::move(done), began + options_.retry_for};
+  request.may_bundle = bundling == Bundling::allowed && fits_into_bundle(request.command);
+  admit(std::move(request));
   send_waiting();
 }
 
@@ -93,9 +96,10 @@ void SessionCommands::send_waiting() {
     }
     if (open_ == nullptr) return open();
     if (!open_->refused.empty() || !has_room(*open_, open_->next(), waiting_.front())) return;
+    if (is_gathering()) return;
     const std::uint64_t sequence = open_->next();
     open_->are_answered.push_back(false);
-    send(open_, sequence, take_waiting());
+    send(open_, sequence, take_bundle());
   }
 }
 

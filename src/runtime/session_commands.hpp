@@ -6,10 +6,14 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "runtime/session_attempts.hpp"
 
 namespace raftkit::runtime {
+
+/// Whether a command may share its entry with others. Only a typed machine can take that.
+enum class Bundling : std::uint8_t { never, allowed };
 
 /// Sends only as many commands as the session can keep answers for, judged by the latest answers.
 /// The others wait in their order, and each answer lets more of them go. Owner: the link's strand,
@@ -26,7 +30,10 @@ class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
   [[nodiscard]] const SessionLink& link() const { return *link_; }
   void close(detail::Completion<error_code> done);
 
-  void propose(Bytes command, std::optional<std::uint32_t> version, SessionRoute::Done done);
+  void propose(Bytes command,
+               std::optional<std::uint32_t> version,
+               SessionRoute::Done done,
+               Bundling bundling = Bundling::never);
   /// Returns whether the next command would open another session.
   [[nodiscard]] bool is_outdated(std::chrono::steady_clock::time_point at) const {
     return opens_itself() && at > link_->last_use + options_.session.timeout / 2;
@@ -47,6 +54,7 @@ class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
     bool may_be_applied = false;
     std::uint64_t sent_behind = 0;  // the first unanswered command when this one was last sent
     std::size_t waiting_bytes = 0;  // which it counts while it waits beyond the window
+    bool may_bundle = false;
   };
   /// The sequence numbers of one session on the members.
   struct Numbers {
@@ -69,6 +77,13 @@ class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
   void admit(Request request);
   Request take_waiting();
   void send_waiting();
+  // session_bundles.cpp has these four.
+  [[nodiscard]] static bool fits_into_bundle(const Bytes& command);
+  /// Returns whether the waiting commands had better wait for more.
+  [[nodiscard]] bool is_gathering() const;
+  /// Takes the first waiting command, together with those that can share its entry.
+  Request take_bundle();
+  void settle_parts(std::vector<Request> parts, error_code code, ProposeResult all);
   void send_refused(const NumbersPtr& numbers);
   void send(const NumbersPtr& numbers, std::uint64_t sequence, Request request);
   void settle(const NumbersPtr& numbers,

@@ -83,8 +83,11 @@ void Replica::start_propose(Answer<ProposeResult> answer,
                             Bytes command) const {
   NewCall(*service_, group_, std::move(answer), Stopwatch(HistogramMetric::propose_done))
       .start<Done>(limits, Effect::write, [&](Done done, Node* /*own*/) {
-        service_->calls().propose(
-            group_, std::move(command), service_->session_options(), std::move(done));
+        service_->calls().propose(group_,
+                                  std::move(command),
+                                  service_->session_options(),
+                                  std::move(done),
+                                  service_->bundling());
       });
 }
 

@@ -22,6 +22,15 @@
 
 namespace raftkit::serving {
 
+namespace {
+
+Error needs_typed_machine() {
+  return {Errc::invalid_option,
+          "the option `clients` needs a typed machine; start it with Service::start<Machine>()"};
+}
+
+}  // namespace
+
 /// An io_context with the one thread that runs it.
 class RunningService::Thread {
  public:
@@ -65,6 +74,7 @@ RunningService::RunningService(ServiceOptions options)
 RunningService::~RunningService() = default;
 
 Result<void> RunningService::start(LaunchOptions options) {
+  if (options.clients) return needs_typed_machine();
   // One group may take half of the bound.
   const auto held_bytes = std::make_shared<std::size_t>(HostOptions().max_held_bytes);
   options.tune = [this, held_bytes, tune = std::move(options.tune)](NodeOptions& node) {
@@ -93,6 +103,7 @@ Result<void> RunningService::start(LaunchOptions options) {
 }
 
 Result<void> RunningService::start(HostLaunchOptions options) {
+  if (options.clients) return needs_typed_machine();
   if (!options.state_machine)
     return Error(Errc::invalid_argument,
                  "a Service needs HostLaunchOptions::state_machine, which is not set");
@@ -219,6 +230,7 @@ void RunningService::stop() {
   leader_work_.join();
   static_cast<void>(is_unused_.wait({}));
 
+  client_port_.reset();
   if (leaders_) leaders_->finish();
   answers_->finish();
   callbacks_->finish();

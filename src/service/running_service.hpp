@@ -48,6 +48,11 @@ class RunningService : public std::enable_shared_from_this<RunningService> {
     return host_ ? host_->placement_ : nullptr;
   }
   [[nodiscard]] const SessionClientOptions& session_options() const { return options_.sessions; }
+  [[nodiscard]] runtime::Bundling bundling() const { return bundling_; }
+  /// The state machines are typed.
+  void allow_bundles() { bundling_ = runtime::Bundling::allowed; }
+  /// stop() destroys `port` when all calls have their answers.
+  void keep_client_port(std::shared_ptr<void> port) { client_port_ = std::move(port); }
   /// Names the calling thread if it must not wait for `group`, and otherwise returns null.
   [[nodiscard]] const char* forbids_waiting(std::optional<GroupId> group) const;
   [[nodiscard]] std::shared_ptr<Node> find(GroupId group) const;
@@ -81,6 +86,8 @@ class RunningService : public std::enable_shared_from_this<RunningService> {
   std::shared_ptr<Instance> member_;
   std::unique_ptr<HostInstance> host_;
   std::unique_ptr<runtime::Calls> own_calls_;  // null with a placement
+  std::atomic<runtime::Bundling> bundling_ = runtime::Bundling::never;
+  std::shared_ptr<void> client_port_;
   Subscription subscription_;
   LeaderWork leader_work_;
   Subscription leadership_;

@@ -1,18 +1,33 @@
 // Starts a Service for a typed machine, and takes a Client's calls to it.
+#include <openssl/rand.h>
+
 #include "raftkit/detail/text.hpp"
 #include "raftkit/typed.hpp"
 
+#include "base/assert.hpp"
 #include "base/no_throw.hpp"
+#include "base/text/text.hpp"
 #include "placement/placement.hpp"
+#include "service/client_port.hpp"
 #include "service/service_calls.hpp"
 #include "typed/envelope.hpp"
 #include "typed/formats.hpp"
 
 namespace raftkit::detail {
 
-/// The channel of a Service.
-struct TypedAccess final : Channel {
-  explicit TypedAccess(Replica any) : any_(std::move(any)) {}
+struct TypedAccess {
+  class OwnChannel;
+  class PortBackend;
+
+  [[nodiscard]] static serving::RunningService& service_of(const Replica& any) {
+    return *any.service_;
+  }
+};
+
+/// Takes the calls of a Client in this process.
+class TypedAccess::OwnChannel final : public Channel {
+ public:
+  explicit OwnChannel(Replica any) : any_(std::move(any)) {}
 
   [[nodiscard]] Result<KeyGroups> key_groups() const override {
     const auto use = service().use();
@@ -53,8 +68,89 @@ struct TypedAccess final : Channel {
   Replica any_;
 };
 
+/// Takes the calls that come through the client port.
+class TypedAccess::PortBackend final : public client::Backend {
+ public:
+  explicit PortBackend(const Replica& any)
+      : any_(any),
+        channel_(any),
+        cluster_(service().engine().options().identity.cluster),
+        is_placed_(service().cluster() != nullptr) {}
+
+  void forward(GroupId group,
+               SessionRequest request,
+               std::chrono::milliseconds timeout,
+               std::function<void(Result<ProposeResult>)> done) override {
+    if (!may_exist(group)) return done(no_such_group());
+    any_.replica(group).start_forward({std::move(done)}, {timeout}, std::move(request));
+  }
+  void query(GroupId group,
+             Bytes question,
+             std::optional<Bytes> known,
+             std::chrono::milliseconds timeout,
+             std::function<void(Result<Bytes>)> done) override {
+    if (!may_exist(group)) return done(no_such_group());
+    known ? any_.replica(group).start_watch(
+                {std::move(done)}, {timeout}, std::move(question), *std::move(known))
+          : any_.replica(group).start_query({std::move(done)}, {timeout}, std::move(question));
+  }
+  void locate(GroupId group, std::function<void(std::string)> done) override {
+    const auto give = [done = std::move(done)](const Result<std::vector<Member>>& hosts) {
+      const auto urls =
+          hosts && !hosts->empty() ? urls_of(hosts->front()) : std::vector<std::string>();
+      done(urls.empty() ? "" : urls.front());
+    };
+    if (is_placed_) return any_.replica(group).start_locate({give});
+    const auto status = any_.status();
+    const Member* const leader =
+        status && status->leader ? status->membership->find(*status->leader) : nullptr;
+    give(leader == nullptr ? std::vector<Member>() : std::vector{*leader});
+  }
+
+  [[nodiscard]] std::vector<std::string> client_urls() const override {
+    std::vector<std::string> urls;
+    if (const auto use = service().use(); use != nullptr && is_placed_) {
+      for (const auto list = service().cluster()->list(); const auto& [id, host] : list->hosts)
+        urls.append_range(urls_of(host.member));
+    } else if (const auto status = any_.status()) {
+      for (const Member& member : status->membership->members)
+        urls.append_range(urls_of(member));
+    }
+    return urls;
+  }
+  [[nodiscard]] ClusterId cluster() const override { return cluster_; }
+  [[nodiscard]] Result<KeyGroups> key_groups() const override { return channel_.key_groups(); }
+  [[nodiscard]] std::chrono::nanoseconds now() const override {
+    return std::chrono::steady_clock::now().time_since_epoch();
+  }
+  [[nodiscard]] std::uint64_t draw_secret() override {
+    std::array<unsigned char, sizeof(std::uint64_t)> bytes{};
+    const int is_drawn = RAND_bytes(bytes.data(), bytes.size());
+    RAFTKIT_ASSERT(is_drawn == 1, "OpenSSL has no random numbers");
+    return std::bit_cast<std::uint64_t>(bytes);
+  }
+
+ private:
+  [[nodiscard]] serving::RunningService& service() const { return service_of(any_); }
+  [[nodiscard]] bool may_exist(GroupId group) const { return is_placed_ || group == GroupId{0}; }
+  static Error no_such_group() { return {Errc::not_found, "the cluster has only group 0"}; }
+  static std::vector<std::string> urls_of(const Member& member) {
+    const auto found = member.attributes.find(std::string(kClientUrlsAttribute));
+    std::vector<std::string> urls;
+    if (found == member.attributes.end()) return urls;
+    for (const std::string_view url : config::split(found->second, ','))
+      urls.emplace_back(url);
+    return urls;
+  }
+
+  Replica any_;
+  OwnChannel channel_;
+  ClusterId cluster_;
+  bool is_placed_;
+};
+
 std::shared_ptr<Channel> channel_of(const Replica& replica) {
-  return std::make_shared<TypedAccess>(replica);
+  return std::make_shared<TypedAccess::OwnChannel>(replica);
 }
 
 GroupId group_of(const Replica& replica) {
@@ -66,6 +162,38 @@ namespace {
 /// A member has all keys in one group, and a host with several would look for most of them
 /// elsewhere.
 constexpr std::string_view kUnshardedLine = "unsharded\n";
+
+/// The port is bound first, so that a first start that fails there can be repeated with other
+/// options.
+template <class Options>
+Result<Service> start_with_port(const MachineType& type,
+                                Options launch,
+                                ServiceOptions options,
+                                const config::MemberOptions& member) {
+  std::shared_ptr<serving::ClientPort> port;
+  if (auto clients = std::exchange(launch.clients, std::nullopt)) {
+    auto opened = base::no_throw(Errc::overloaded, [&] {
+      return serving::ClientPort::open(*std::move(clients),
+                                       member,
+                                       launch.max_command_bytes,
+                                       launch.log_sink ? launch.log_sink : null_log_sink());
+    });
+    if (!opened) return std::move(opened).error();
+    port = *std::move(opened);
+    launch.attributes[std::string(kClientUrlsAttribute)] = port->advertised();
+    launch.control.watched_tls.push_back(port->tls_options());
+  }
+  auto service = Service::start(std::move(launch), std::move(options));
+  if (!service) return service;
+  TypedAccess::service_of(*service).allow_bundles();
+  if (port == nullptr) return service;
+  TypedAccess::service_of(*service).keep_client_port(port);
+  if (auto started =
+          port->start(std::make_unique<TypedAccess::PortBackend>(*service), type, member);
+      !started)
+    return std::move(started).error();
+  return service;
+}
 
 /// Compares the machine with DATA-DIR/member/requests before it starts, and renews that file
 /// afterwards.
@@ -99,7 +227,7 @@ Result<Service> start_with_record(const MachineType& type,
                              path));
   }
   if (std::is_same_v<Options, LaunchOptions> || was_unsharded) *record += kUnshardedLine;
-  auto service = Service::start(std::move(launch), std::move(options));
+  auto service = start_with_port(type, std::move(launch), std::move(options), member);
   // A full disk must not stop the start, and the next one tries again.
   if (service && *record != earlier) {
     static_cast<void>(base::no_throw(Errc::io_error, [&] {

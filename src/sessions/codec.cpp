@@ -386,13 +386,13 @@ Bytes with_stamp(const Bytes& request, std::uint64_t cluster_time) {
       {bytes.substr(0, Stamp::kOffset), time.bytes(), bytes.substr(find_stamp(bytes).value().end)});
 }
 
-void complete_opening(Bytes& request, base::Random& random) {
+void complete_opening(Bytes& request, base::Random& random, bool has_client_port) {
   if (!find_stamp(request.view()) ||
       request.view()[kPreambleBytes + 1] != static_cast<char>(Kind::open))
     return;
   auto stamped = decode_session_request(request);
   auto* const open = stamped ? std::get_if<OpenSession>(&stamped->request) : nullptr;
-  if (open == nullptr) return;
+  if (open == nullptr || (has_client_port && is_for_client(*open))) return;
   open->id = SessionId{kFirstDrawnId + random.next() % kFirstDrawnId};
   open->options.max_sessions = kMostSessions;
   request = encode_session_request(*open, stamped->cluster_time).value();

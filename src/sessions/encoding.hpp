@@ -17,6 +17,9 @@ namespace raftkit::sessions {
 inline constexpr std::chrono::milliseconds kLongestTimeout = std::chrono::hours(24 * 30);
 
 inline constexpr std::uint32_t kMostSessions = 100'000;
+/// The limit in the opening of a client outside the cluster. The rest is for the hosts' own
+/// sessions.
+inline constexpr std::uint32_t kMostClientSessions = 90'000;
 
 /// A drawn ID lies from here to twice this, so that clients can keep it in a double.
 inline constexpr std::uint64_t kFirstDrawnId = std::uint64_t{1} << 52;
@@ -54,9 +57,14 @@ struct OptionFields {
 [[nodiscard]] std::optional<std::uint64_t> stamp_of(const Bytes& payload);
 /// Returns the request with another cluster time. It must have a stamp_of().
 [[nodiscard]] Bytes with_stamp(const Bytes& request, std::uint64_t cluster_time);
+/// Returns whether a client port has made this opening. It keeps its ID, and evicts no session.
+[[nodiscard]] inline bool is_for_client(const OpenSession& open) {
+  return is_drawn(open.id) && open.options.max_sessions == kMostClientSessions;
+}
+
 /// If `request` opens a session, gives that a random ID, and the limit kMostSessions. Otherwise one
 /// caller's lower limit would evict the sessions of all others.
-void complete_opening(Bytes& request, base::Random& random);
+void complete_opening(Bytes& request, base::Random& random, bool has_client_port = false);
 
 [[nodiscard]] Bytes concatenate(std::initializer_list<std::string_view> parts);
 

@@ -51,6 +51,8 @@ Bytes SessionTable::open(Index at, const OpenSession& request) {
   const SessionOptions& options = request.options;
   const SessionId id = request.id.value == 0 ? SessionId{at.value} : request.id;
   if (sessions_.contains(id)) return answer_of(SessionStatus::refused);  // It was drawn twice.
+  if (is_for_client(request) && sessions_.size() >= options.max_sessions)
+    return answer_of(SessionStatus::refused);
   while (sessions_.size() >= options.max_sessions)
     erase(sessions_.find(by_use_.begin()->second));
   Session& session = sessions_[id];

@@ -14,7 +14,7 @@ raftkit_layer(testing
           simulation/sim_cluster.cpp simulation/sim_faults.cpp simulation/sim_files.cpp simulation/sim_history.cpp simulation/sim_log.cpp
           simulation/sim_marks.cpp simulation/sim_network.cpp simulation/sim_session_clients.cpp simulation/sim_settings.cpp
           simulation/sim_transfer.cpp simulation/sim_transport.cpp simulation/sim_world.cpp simulation/simulation.cpp
-          simulation/typed_workload.cpp
+          simulation/sim_outsider.cpp simulation/typed_workload.cpp
           simulation/checks/sim_cluster_time.cpp simulation/checks/sim_limits.cpp simulation/checks/sim_progress.cpp
           simulation/checks/sim_quiescence.cpp simulation/checks/sim_replica_checks.cpp simulation/checks/sim_states.cpp
           simulation/checks/sim_traffic.cpp simulation/checks/sim_watchers.cpp simulation/checks/witness_checks.cpp
@@ -29,7 +29,7 @@ raftkit_layer(testing
           simulation/placement/sim_cordons.cpp
           simulation/placement/sim_cuts.cpp simulation/placement/sim_diagnosis.cpp simulation/placement/sim_disks.cpp
           simulation/placement/sim_placement.cpp simulation/placement/sim_placement_judge.cpp
-  PUBLIC raftkit::runtime raftkit::transport raftkit::typed Threads::Threads
+  PUBLIC raftkit::runtime raftkit::transport raftkit::client raftkit::typed Threads::Threads
   PRIVATE raftkit::storage raftkit::wire $<BUILD_INTERFACE:RaftkitDependency::nlohmann_json>)
 target_include_directories(raftkit_testing PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
 raftkit_uses_asio(raftkit_testing)

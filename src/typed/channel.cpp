@@ -25,23 +25,29 @@ Error unreadable_answer(const RequestType& type, const Error& why) {
                   why.message())};
 }
 
+Result<GroupId> Channel::group_for(const RequestType& type,
+                                   const std::optional<std::string>& key,
+                                   std::optional<GroupId> named,
+                                   const std::function<Result<KeyGroups>()>& key_groups) {
+  if (!key && named) return *named;
+  const auto range = key_groups();
+  if (!range) return range.error();
+  if (key || range->count == 1) return range->group_of(key ? std::string_view(*key) : "");
+  return invalid_request(type,
+                         "the cluster has several groups, so give the request a shard_key(), or "
+                         "name the group with in_group()");
+}
+
+Error invalid_request(const RequestType& type, std::string_view why) {
+  return {Errc::invalid_argument, format_text("{}: {}", typed::name_in(type.signature), why)};
+}
+
 Result<Channel::Sealed> Channel::seal(const TypedCall& call) const {
-  const auto refusal = [&](std::string_view why) {
-    return Error(Errc::invalid_argument,
-                 format_text("{}: {}", typed::name_in(call.type->signature), why));
-  };
-  const auto key = call.type->check(call.body);
+  const auto refusal = [&](std::string_view why) { return invalid_request(*call.type, why); };
+  const auto key = call.type->check(call.body, nullptr);
   if (!key) return refusal(key.error().message());
-  std::optional<GroupId> group = call.scope.group;
-  if (*key || !group) {
-    const auto range = key_groups();
-    if (!range) return range.error();
-    if (!*key && range->count > 1)
-      return refusal(
-          "the cluster has several groups, so give the request a shard_key(), or name the group "
-          "with in_group()");
-    group = range->group_of(*key ? std::string_view(**key) : "");
-  }
+  const auto group = group_for(*call.type, *key, call.scope.group, [this] { return key_groups(); });
+  if (!group) return group.error();
   const bool is_command = call.type->kind == RequestKind::command;
   if (is_command && call.scope.term && call.scope.group.value_or(*group) != *group)
     return refusal("its key is in another group than the term of in_term()");

@@ -12,13 +12,6 @@ namespace {
 
 using Lines = std::map<std::string, std::string>;  // by their first word
 
-std::string line_of(const detail::RequestType& request, std::uint32_t level) {
-  constexpr std::array kinds = {"command ", "query ", "timer "};
-  detail::Layout layout{FieldLevel(level), kinds.at(std::to_underlying(request.kind))};
-  request.describe(layout);
-  return layout.text;
-}
-
 std::string line_of_state(const detail::MachineType& type, std::uint32_t level) {
   if (type.is_on_database) return "database";
   detail::Layout layout{FieldLevel(level)};
@@ -50,7 +43,7 @@ Result<void> check_against(const detail::MachineType& type,
                            const Lines& earlier,
                            std::uint32_t version) {
   if (const auto state = earlier.find("state");
-      state != earlier.end() && state->second != line_of_state(type, version))
+      state != earlier.end() && !is_same_layout(state->second, line_of_state(type, version)))
     return changed("the state", version);
   for (const detail::Handler& handler : type.handlers) {
     const detail::RequestType& request = *handler.type;
@@ -67,13 +60,37 @@ Result<void> check_against(const detail::MachineType& type,
               version,
               version + 1));
     }
-    if (found->second != line_of(request, version))
+    if (!is_same_layout(found->second, line_of(request, version)))
       return changed(what + ", or its answer,", version);
   }
   return {};
 }
 
 }  // namespace
+
+std::string line_of(const detail::RequestType& request, std::uint32_t level) {
+  constexpr std::array kinds = {"command ", "query ", "timer "};
+  detail::Layout layout{FieldLevel(level), kinds.at(std::to_underlying(request.kind))};
+  request.describe(layout);
+  return layout.text;
+}
+
+bool is_same_layout(std::string_view one, std::string_view other) {
+  while (!one.empty() && !other.empty()) {
+    if (other.front() == detail::kVariantEnds) std::swap(one, other);
+    if (one.front() == detail::kVariantEnds) {
+      for (int depth = 0; !other.empty() && (depth > 0 || other.front() != detail::kVariantEnds);
+           other.remove_prefix(1)) {
+        if (other.front() == detail::kVariantBegins) ++depth;
+        if (other.front() == detail::kVariantEnds) --depth;
+      }
+    }
+    if (!other.starts_with(one.front())) return false;
+    one.remove_prefix(1);
+    other.remove_prefix(1);
+  }
+  return one == other;
+}
 
 std::string name_in(std::string_view signature) {
   const std::size_t begin = signature.find("T = ");

@@ -12,6 +12,12 @@ namespace raftkit::typed {
 /// Returns the type's name in the result of detail::signature_with().
 [[nodiscard]] std::string name_in(std::string_view signature);
 
+/// Returns the kind of a request, and the layouts of it and of its answer at `level`.
+[[nodiscard]] std::string line_of(const detail::RequestType& request, std::uint32_t level);
+
+/// Returns whether two lines are equal, apart from the last alternatives of variants.
+[[nodiscard]] bool is_same_layout(std::string_view one, std::string_view other);
+
 /// Returns the highest version that the machine, a request or a field names.
 [[nodiscard]] std::uint32_t newest_version(const detail::MachineType& type);
 

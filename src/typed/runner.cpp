@@ -48,7 +48,7 @@ CommandVersions versions_of(const detail::MachineType& type) {
     Items items(command.view());
     while (const auto item = items.next()) {
       version = std::max(version, item->version);
-      if (item->version <= newest && item->number != kTickNumber &&
+      if (item->version <= newest && item->number != base::kTickNumber &&
           handler_of(type, *item, RequestKind::command) == nullptr)
         throw std::invalid_argument(no_such_request(*item, RequestKind::command).message());
     }
@@ -113,11 +113,17 @@ Bytes Runner::apply(const Command& command, Tables tables) {
   if (command.level > *level_) *level_ = command.level;
   Turn turn{*this, tables, &timers_, command.level, command.cluster_time};
   base::ProtoWriter result;
+  std::size_t answer_bytes = 0;
   Items items(command.payload.view());
   while (const auto item = items.next()) {
-    item->number == kTickNumber
-        ? run_timers(turn)
-        : add_answer(result, run_committed(*item, RequestKind::command, turn));
+    if (answer_bytes >= base::kEnoughAnswerBytes) continue;
+    if (item->number == base::kTickNumber) {
+      run_timers(turn);
+      continue;
+    }
+    const std::string answer = run_committed(*item, RequestKind::command, turn);
+    answer_bytes += answer.size();
+    base::add_answer(result, answer);
   }
   if (!items.is_whole())
     throw std::runtime_error(
@@ -147,7 +153,7 @@ Result<Bytes> Runner::answer(const Bytes& question, Tables tables, std::uint64_t
 std::optional<TimedCommand> Runner::next_tick(const Rows& own) {
   const auto at = timers_.next(own);
   if (!at) return std::nullopt;
-  return TimedCommand{*at, envelope_of({})};
+  return TimedCommand{*at, envelope_of(Item())};
 }
 
 }  // namespace raftkit::typed

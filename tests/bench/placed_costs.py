@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Measures what a call costs on three placed hosts with RocksDB, with callers on all of them.
 
+The interface is bytes, typed, or client. With the last, the callers are in three further processes, whose CPU time counts too.
 Each round starts a new cluster for each variant. The table has the medians, and each variant's CPU time divided by that of the first.
 
 example: placed_costs.py --cells 48:put:1024:256 1:get:64:256 -- older/placed-host:bytes build/release/bin/placed-host:typed
@@ -70,6 +71,8 @@ def cluster(variant: str, groups: int, port: int) -> Iterator[tuple[Processes, P
     """Gives all processes, and those that have the callers."""
     program, interface = variant.rsplit(":", 1)
     urls = [f"http://127.0.0.1:{port + number}" for number in range(HOSTS)]
+    is_outside = interface == "client"
+    ports = [[f"--client-urls=http://127.0.0.1:{port + HOSTS + number}"] * is_outside for number in range(HOSTS)]
     with contextlib.ExitStack() as stack:
         home = stack.enter_context(tempfile.TemporaryDirectory())
 
@@ -80,11 +83,12 @@ def cluster(variant: str, groups: int, port: int) -> Iterator[tuple[Processes, P
             return process
 
         founders = "--initial-cluster=" + ",".join(f"h{number}={url}" for number, url in enumerate(urls))
-        hosts = [start(f"--interface={interface}", f"--name=h{number}", f"--listen-peer-urls={url}",
-                       f"--initial-advertise-peer-urls={url}", founders) for number, url in enumerate(urls)]
+        hosts = [start(f"--interface={'typed' if is_outside else interface}", *ports[number], f"--name=h{number}", founders,
+                       f"--listen-peer-urls={url}", f"--initial-advertise-peer-urls={url}") for number, url in enumerate(urls)]
         while sum(led := [answer[2] for answer in ask(hosts, ["look"])]) != groups or max(led) - min(led) > 1:
             time.sleep(0.1)
-        yield hosts, hosts
+        clients = [start("--interface=client", *flags) for flags in ports if is_outside]
+        yield hosts + clients, clients or hosts
 
 
 def measure(everyone: Processes, callers: Processes, cell: Cell, seconds: float) -> Cost:

@@ -190,13 +190,22 @@ int run(int argc, char** argv) {
   HostLaunchOptions options;
   options.placement.emplace();
   std::string interface = "bytes";
+  std::string client_urls;
   const auto status = start_program(options, argc, argv, [&](config::OptionTable& table) {
     table.add_flag("groups", "The number of groups.", config::bind(options.placement->groups));
-    table.add_flag("interface", "bytes or typed.", config::bind(interface));
+    table.add_flag("interface",
+                   "bytes, typed, or client for callers without a host.",
+                   config::bind(interface));
+    table.add_flag("client-urls",
+                   "The client port of a typed host, or where a client connects.",
+                   config::bind(client_urls));
   });
   if (status) return *status;
 #ifdef RAFTKIT_HAS_TYPED
+  if (interface == "client") serve(typed_calls(connect<Typed>(client_urls).value()), nullptr);
   if (interface == "typed") {
+    if (!client_urls.empty())
+      options.clients = {.listen_urls = config::parse_url_list(client_urls).value()};
     const auto typed = Service::start<Typed>(options).value();
     serve(typed_calls(typed), &typed);
   }

@@ -35,8 +35,9 @@ class Container:
     process: subprocess.Popen
     log: pathlib.Path
 
-    def execute(self, *command: str) -> subprocess.CompletedProcess:
-        return subprocess.run([*CRUN, "exec", f"--user={self.user}", self.identifier, *command], stdin=subprocess.DEVNULL,
+    def execute(self, *command: str, variables: tuple[str, ...] = ()) -> subprocess.CompletedProcess:
+        options = [f"--user={self.user}", *(f"--env={each}" for each in variables)]
+        return subprocess.run([*CRUN, "exec", *options, self.identifier, *command], stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, timeout=COMMAND_SECONDS, check=False)
 
     def stop(self, grace_seconds: int) -> int:

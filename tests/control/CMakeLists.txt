@@ -19,6 +19,6 @@ if(TARGET sharded-word-count)
   control_test(hosts runbooks.py sharded-word-count hosts)
   control_test(supervision supervision.py sharded-word-count)
   raftkit_test_ports(port)
-  raftkit_test(cluster/tutorial TIMEOUT 300 NEEDS tally booking booking-test raftkit-ctl
+  raftkit_test(cluster/tutorial TIMEOUT 300 NEEDS tally booking booking-client booking-test raftkit-ctl
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tutorial.py $<TARGET_FILE_DIR:tally> ${port})
 endif()

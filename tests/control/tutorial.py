@@ -17,7 +17,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "scenario"))
 from harness import pages
 
 PAGE = "docs/tutorial.md"
-EXAMPLES = ["tally/tally.cpp", "booking/booking.hpp", "booking/main.cpp", "booking/test.cpp"]
+EXAMPLES = ["tally/tally.cpp", "booking/booking.hpp", "booking/main.cpp", "booking/client.cpp", "booking/test.cpp"]
 PRINTS = re.compile(r"^(.*?) +# prints (.*)$", re.MULTILINE)
 SECONDS = 240
 
@@ -31,7 +31,7 @@ def check_code() -> None:
 
 def script_of(commands: str, port: int) -> str:
     """Each command with a comment writes its output to a file, which has the command's line number as its name."""
-    commands = re.sub(r":700(\d|\$1)", lambda found: f":$(({port} + {found[1]}))", commands)
+    commands = re.sub(r":70([01])(\d|\$1)", lambda found: f":$(({port} + {found[1]}0 + {found[2]}))", commands)
     return PRINTS.sub(r'{ \1; } >"$LINENO.printed"', commands)
 
 

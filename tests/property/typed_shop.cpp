@@ -1,6 +1,7 @@
 // typed-shop FIRST-SEED SEEDS: simulates a typed machine on placed hosts, through an upgrade that
-// adds a request and a field. The seed chooses whether the state is a value, rows in memory, or in
-// every eighth run RocksDB. It ends by showing that the simulation finds two planted mistakes.
+// adds a request and a field. Half of the clients are outside the cluster. The seed chooses whether
+// the state is a value, rows in memory, or in every eighth run RocksDB. It ends by showing that the
+// simulation finds two planted mistakes.
 #include "support/typed_shop.hpp"
 
 #include <iostream>
@@ -18,11 +19,14 @@ struct Seen {
   std::uint64_t notes = 0;
   std::uint64_t new_commands = 0;
   std::uint64_t reads = 0;
+  std::uint64_t outside = 0;  // commands of clients outside the cluster
+  std::uint64_t bundled = 0;  // commands that have shared an entry with an earlier one
 };
 
 RequestsOf<1> next_command(const testing::SimCall& call) {
   const std::uint64_t number = call.number * 2'654'435'761 >> 8;
   const std::string seat = std::to_string(number / 16 % 12);
+  if (number / 256 % 2 == 0) return Mark{call.number};
   if (number % 16 == 0) return FreeAll{};
   if (number % 16 < 5) return Free{seat};
   Take<1> take{seat, {std::to_string(call.number)}, number % 3 * 700ms};
@@ -30,16 +34,58 @@ RequestsOf<1> next_command(const testing::SimCall& call) {
   return take;
 }
 
+/// What the clients have been told about their marks. Owner: one run.
+class MarkModel {
+ public:
+  void note(const testing::SimAnswer& answer, Seen& seen) {
+    if (answer.outcome == testing::SimAnswer::Outcome::refused) refused_.insert(answer.number);
+    if (answer.outcome != testing::SimAnswer::Outcome::applied) return;
+    seen.outside += answer.client % 2;
+    seen.bundled += entries_.emplace(answer.group, answer.index).second ? 0U : 1U;
+  }
+  testing::SimComplaint judge(const Mark& mark,
+                              const std::string& text,
+                              const testing::SimAnswer& answer) {
+    applied_[answer.group][mark.number] = answer.ended;
+    return text == std::to_string(mark.number) ? testing::SimComplaint()
+                                               : "a command has the answer of another";
+  }
+  testing::SimComplaint judge(const Marks::Answer& marks, const testing::SimRead& read) {
+    for (const auto& [number, at] : applied_[read.group]) {
+      if (at < read.began && !marks.contains(number))
+        return "the read lacks " + std::to_string(number);
+    }
+    const bool has_refused =
+        std::ranges::any_of(refused_, [&](std::uint64_t each) { return marks.contains(each); });
+    return has_refused ? "a refused command is applied" : testing::SimComplaint();
+  }
+
+ private:
+  std::map<GroupId, std::map<std::uint64_t, std::chrono::nanoseconds>> applied_;
+  std::set<std::uint64_t> refused_;
+  std::set<std::pair<GroupId, Index>> entries_;
+};
+
 template <template <int> class Machine>
 testing::SimulationReport run(std::uint64_t seed, bool uses_rocksdb, Seen& seen) {
   testing::Simulation<Machine<1>> simulation(next_command);
   simulation.seed = seed;
   simulation.duration = 20s;
   simulation.nodes = 3 + seed % 3;
-  simulation.operations_per_second = 20;
+  simulation.clients = 8;
+  simulation.operations_per_second = 40;
   simulation.place(2);
   simulation.template upgrade_from<Machine<0>>();
-  simulation.queries([](std::uint64_t) { return Holders{}; });
+  simulation.queries(
+      [](std::uint64_t number) { return number % 2 == 0 ? RequestsOf<1>(Holders{}) : Marks{}; });
+  MarkModel model;
+  simulation.check_answer = [&, typed = simulation.check_answer](const testing::SimAnswer& answer) {
+    model.note(answer, seen);
+    return typed(answer);
+  };
+  simulation.template check<Mark>([&](const auto&... given) { return model.judge(given...); });
+  simulation.template check<Marks>(
+      [&](const Marks&, const auto&... given) { return model.judge(given...); });
   std::set<std::pair<GroupId, std::uint64_t>> numbers;
   simulation.template check<Take<1>>(
       [&](const Take<1>& take,
@@ -65,7 +111,7 @@ testing::SimulationReport run(std::uint64_t seed, bool uses_rocksdb, Seen& seen)
       return *make_state_machine<Machine<0>>(own.group, own.home());
     };
     simulation.digest = [read = simulation.read](StateMachine& machine) {
-      return std::string(read(machine, 0).view());
+      return std::string(read(machine, 0).view()).append(read(machine, 1).view());
     };
   }
   return testing::simulate(simulation);
@@ -105,10 +151,11 @@ bool run_all(std::uint64_t first, std::uint64_t seeds) {
     ++failures;
   }
   std::cout << failures << " of " << seeds << " seeds failed; the clients saw " << seen.notes
-            << " new fields, " << seen.new_commands << " new commands and " << seen.reads
-            << " reads\n";
+            << " new fields, " << seen.new_commands << " new commands, " << seen.reads << " reads, "
+            << seen.outside << " commands from outside and " << seen.bundled << " in bundles\n";
   return failures == 0 && seen.notes > 0 && seen.new_commands > 0 && seen.reads > 0 &&
-         Planted<false>::is_found("determinism") && Planted<true>::is_found("kSince");
+         seen.outside > 0 && seen.bundled > 0 && Planted<false>::is_found("determinism") &&
+         Planted<true>::is_found("kSince");
 }
 
 }  // namespace

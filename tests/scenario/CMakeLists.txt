@@ -15,7 +15,7 @@ endfunction()
 scenario(etcdctl_transcript 300)
 scenario(clients 300 --jobs 3)
 scenario(encryption 300 --jobs 3)
-scenario(port_guards 300 --jobs 3)
+scenario(port_guards 400 --jobs 3 NEEDS booking)
 scenario(etcd_directories 300 --jobs 2)
 scenario(current_etcd 300 --jobs 3 NEEDS go-programs)
 scenario(full_disks 900 --jobs 3)
@@ -110,6 +110,14 @@ if(TARGET word-count)
   raftkit_test(cluster/placed_faults TIMEOUT 900
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/placed_faults.py --program $<TARGET_FILE:sharded-word-count>
             --directory ${CMAKE_CURRENT_BINARY_DIR}/placed_faults.data)
+  add_executable(typed_words typed_words.cpp)
+  target_link_libraries(typed_words PRIVATE raftkit::raftkit raftkit::rocksdb raftkit_warnings)
+  raftkit_test(cluster/client_faults TIMEOUT 900 NEEDS raftkit-ctl
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/client_faults.py --program $<TARGET_FILE:typed_words> --rounds 1
+            --directory ${CMAKE_CURRENT_BINARY_DIR}/client_faults.data)
+  raftkit_test_ports(port)
+  raftkit_test(cluster/other_languages TIMEOUT 120
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/other_languages.sh $<TARGET_FILE:booking> ${port})
   add_executable(filling_word_count filling_word_count.cpp)
   target_link_libraries(filling_word_count PRIVATE raftkit::raftkit raftkit::rocksdb raftkit_warnings)
   set(full_disks ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/placed_full_disks.py --program $<TARGET_FILE:filling_word_count>)

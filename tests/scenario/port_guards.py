@@ -7,6 +7,7 @@ import contextlib
 import http.client
 import itertools
 import pathlib
+import re
 import shutil
 import ssl
 import subprocess
@@ -60,7 +61,7 @@ def connect(url: str, authority: CertificateAuthority, holder: str | None) -> ht
 def gets_in(connection: http.client.HTTPConnection) -> bool:
     try:
         connection.request("GET", "/version")
-        return b"etcd" in connection.getresponse().read()
+        return re.search(rb"etcd|client\.proto", connection.getresponse().read()) is not None
     except (OSError, http.client.HTTPException):
         return False
 
@@ -114,6 +115,11 @@ def check_table(cluster: Cluster, port: str) -> None:
 
 
 def client_port_follows_the_table(cluster: Cluster) -> None:
+    check_table(cluster, "client")
+
+
+def client_port_of_a_typed_machine_follows_the_table(cluster: Cluster) -> None:
+    cluster.program = str(pathlib.Path(cluster.program).with_name("booking"))
     check_table(cluster, "client")
 
 
@@ -179,9 +185,9 @@ def shared_certificate_of_the_samples_can_get_more_names(cluster: Cluster) -> No
     expect(must(["put", "key", "value"], cluster.client(0)), "OK")
 
 
-CASES = [client_port_follows_the_table, peer_port_follows_the_table, member_with_data_keeps_http_peer_urls,
-         status_port_has_no_open_url_beside_its_check, new_crl_closes_only_the_connections_that_it_revokes,
-         shared_certificate_of_the_samples_can_get_more_names]
+CASES = [client_port_follows_the_table, client_port_of_a_typed_machine_follows_the_table, peer_port_follows_the_table,
+         member_with_data_keeps_http_peer_urls, status_port_has_no_open_url_beside_its_check,
+         new_crl_closes_only_the_connections_that_it_revokes, shared_certificate_of_the_samples_can_get_more_names]
 
 if __name__ == "__main__":
     sys.exit(run(CASES, __doc__, "port_guards.data"))

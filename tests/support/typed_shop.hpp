@@ -3,6 +3,8 @@
 
 #include <chrono>
 #include <map>
+#include <set>
+#include <stdexcept>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -83,11 +85,31 @@ struct Level {
   using Answer = std::pair<GroupId, std::uint32_t>;
 };
 
+/// A second one with the same number stops the replica.
+struct Mark {
+  static constexpr int kNumber = 8;
+  using Answer = std::string;
+  std::uint64_t number = 0;
+  std::size_t answer_bytes = 0;
+  std::string padding = {};
+};
+
+struct Marks {
+  static constexpr int kNumber = 9;
+  using Answer = std::set<std::uint64_t>;
+};
+
+inline std::string answer_to(const Mark& mark, bool is_new) {
+  if (!is_new)
+    throw std::logic_error("the command " + std::to_string(mark.number) + " is applied twice");
+  return std::to_string(mark.number).append(mark.answer_bytes, ' ');
+}
+
 template <int Release>
-using RequestsOf =
-    std::conditional_t<Release == 0,
-                       std::variant<Take<0>, Free, Look<0>, Holders, Expire>,
-                       std::variant<Take<1>, Free, Look<1>, Holders, Expire, FreeAll, Level>>;
+using RequestsOf = std::conditional_t<
+    Release == 0,
+    std::variant<Take<0>, Free, Look<0>, Holders, Expire, Mark, Marks>,
+    std::variant<Take<1>, Free, Look<1>, Holders, Expire, FreeAll, Level, Mark, Marks>>;
 
 /// The second release notes "plain" whatever the level is, so raftkit has to leave that out.
 template <int Release>
@@ -95,8 +117,7 @@ Hold<Release> granted(const Take<Release>& take, Context& context) {
   Hold<Release> hold = take.hold;
   hold.number = context.next_number();
   if constexpr (Release > 0) hold.note = hold.note.value_or("plain");
-  if (take.lasts.count() > 0)
-    context.set_timer(take.seat, context.now() + take.lasts, Expire{take.seat});
+  if (take.lasts.count() > 0) context.set_timer(take.seat, take.lasts, Expire{take.seat});
   return hold;
 }
 
@@ -130,8 +151,11 @@ struct InMemory {
   static Level::Answer answer(const Level& /*level*/, const Context& context) {
     return {context.group(), context.level()};
   }
+  std::string apply(const Mark& mark) { return answer_to(mark, marks.insert(mark.number).second); }
+  [[nodiscard]] Marks::Answer answer(const Marks& /*all*/) const { return marks; }
 
   std::unordered_map<std::string, Hold<Release>> seats;
+  Marks::Answer marks;
 };
 
 template <int Release>
@@ -139,31 +163,43 @@ struct OnDatabase {
   using Requests = RequestsOf<Release>;
 
   static Take<Release>::Answer apply(const Take<Release>& take, Database& db) {
-    if (db.get<Hold<Release>>(take.seat)) return std::unexpected(Refusal::taken);
-    db.put(take.seat, granted(take, db));
-    return db.get<Hold<Release>>(take.seat).value();
+    if (db.get<Hold<Release>>("s" + take.seat)) return std::unexpected(Refusal::taken);
+    db.put("s" + take.seat, granted(take, db));
+    return db.get<Hold<Release>>("s" + take.seat).value();
   }
   static Free::Answer apply(const Free& free, Database& db) {
-    if (!db.get<Hold<Release>>(free.seat)) return std::unexpected(Refusal::not_held);
+    if (!db.get<Hold<Release>>("s" + free.seat)) return std::unexpected(Refusal::not_held);
     db.cancel_timer(free.seat);
-    db.erase(free.seat);
+    db.erase("s" + free.seat);
     return {};
   }
-  static void apply(const Expire& expire, Database& db) { db.erase(expire.seat); }
+  static void apply(const Expire& expire, Database& db) { db.erase("s" + expire.seat); }
   /// It ends only if a scan sees the command's own deletions.
   static std::size_t apply(const FreeAll& /*all*/, Database& db) {
     for (std::size_t count = 0;; ++count) {
-      const auto first = db.scan<Hold<Release>>({.limit = 1});
-      if (first.empty() || !apply(Free{first.front().first}, db)) return count;
+      const auto first = db.scan<Hold<Release>>({.prefix = "s", .limit = 1});
+      if (first.empty() || !apply(Free{first.front().first.substr(1)}, db)) return count;
     }
   }
   static Look<Release>::Answer answer(const Look<Release>& look, const Database& db) {
-    return db.get<Hold<Release>>(look.seat);
+    return db.get<Hold<Release>>("s" + look.seat);
   }
   static Holders::Answer answer(const Holders& /*all*/, const Database& db) {
     Holders::Answer all;
-    for (const auto& [seat, hold] : db.scan<Hold<Release>>({}))
-      all[seat] = hold.holder;
+    for (const auto& [seat, hold] : db.scan<Hold<Release>>({"s"}))
+      all[seat.substr(1)] = hold.holder;
+    return all;
+  }
+  static std::string apply(const Mark& mark, Database& db) {
+    const std::string key = "m" + std::to_string(mark.number);
+    const bool is_new = !db.get<std::uint64_t>(key);
+    db.put(key, mark.number);
+    return answer_to(mark, is_new);
+  }
+  static Marks::Answer answer(const Marks& /*all*/, const Database& db) {
+    Marks::Answer all;
+    for (const auto& [key, number] : db.scan<std::uint64_t>({"m"}))
+      all.insert(number);
     return all;
   }
   static Level::Answer answer(const Level& /*level*/, const Context& context) {

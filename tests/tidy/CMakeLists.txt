@@ -7,6 +7,7 @@ raftkit_test(tidy/functions
 raftkit_test(tidy/chart COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/bench/draw_chart.py --check)
 raftkit_test(tidy/format COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_format.sh ${PROJECT_SOURCE_DIR})
 raftkit_test(tidy/shell COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_shell.sh ${PROJECT_SOURCE_DIR})
+raftkit_test(tidy/python_client COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_python_client.sh ${PROJECT_SOURCE_DIR})
 raftkit_test(tidy/toolchain COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_toolchain.sh ${PROJECT_SOURCE_DIR})
 if(NOT RAFTKIT_SANITIZE)  # sanitizers bring symbols of their own
   raftkit_test(tidy/symbols COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_symbols.sh $<TARGET_FILE:raftkit_base>

@@ -88,8 +88,9 @@ if(TARGET raftkit_rocksdb)
   target_include_directories(seat_proto SYSTEM PUBLIC ${generated})
   target_link_libraries(seat_proto PUBLIC protobuf::libprotobuf)
   unit_program(typed FOLDERS typed LIBRARIES raftkit::raftkit raftkit::rocksdb raftkit_testing_disk rapidcheck seat_proto)
-  raftkit_uses_asio(unit_typed)
-  raftkit_waiting_tests(unit/typed)
+  unit_program(client FOLDERS client LIBRARIES raftkit::raftkit raftkit_testing_disk OpenSSL::SSL OpenSSL::Crypto)
+  raftkit_uses_asio(unit_typed unit_client)
+  raftkit_waiting_tests(unit/typed unit/client)
 endif()
 
 # These run in virtual time.

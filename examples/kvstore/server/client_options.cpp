@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <chrono>
 #include <limits>
-#include <ranges>
 
-#include "http/access.hpp"
+#include "raftkit/http_access.hpp"
+
 #include "platform/memory_budget.hpp"
 
 namespace kvstore {
@@ -15,54 +15,8 @@ using raftkit::Result;
 
 namespace {
 
-constexpr std::string_view kAll = "*";
 // Effectively never, yet short enough to be added to a time point without overflow.
 constexpr std::chrono::nanoseconds kLongestInterval = std::chrono::hours(24 * 365 * 100);
-
-/// The value of --cors: "*" or comma-separated URLs.
-class Origins final : public config::OptionValue {
- public:
-  explicit Origins(std::vector<std::string>& origins) : origins_(origins) {}
-
-  [[nodiscard]] std::string_view type() const override { return list_->type(); }
-  [[nodiscard]] config::FileType file_type() const override { return list_->file_type(); }
-  [[nodiscard]] Result<void> set(std::string_view text) override {
-    list_->reset();
-    std::string whole;
-    for (const auto origin : std::views::split(text, ','))
-      whole += (whole.empty() ? "" : ",") + with_port(std::string_view(origin));
-    auto parsed = text == kAll || text.empty() ? Result<void>() : list_->set(whole);
-    origins_ = text == kAll ? std::vector{std::string(kAll)} : config::texts(urls_);
-    return parsed;
-  }
-  [[nodiscard]] std::string text() const override {
-    return origins_.empty() || origins_.front() != kAll ? list_->text() : origins_.front();
-  }
-  void reset() override {
-    list_->reset();
-    origins_.clear();
-  }
-
- private:
-  std::vector<std::string>& origins_;
-  std::vector<config::Url> urls_;
-  std::unique_ptr<config::OptionValue> list_ = config::bind(urls_);
-};
-
-/// A list that is a comma-separated string in a configuration file too, not a YAML list.
-class InOneText final : public config::OptionValue {
- public:
-  explicit InOneText(std::vector<std::string>& list) : list_(config::bind_plain(list)) {}
-
-  [[nodiscard]] std::string_view type() const override { return list_->type(); }
-  [[nodiscard]] config::FileType file_type() const override { return config::FileType::string; }
-  [[nodiscard]] Result<void> set(std::string_view text) override { return list_->set(text); }
-  [[nodiscard]] std::string text() const override { return list_->text(); }
-  void reset() override { list_->reset(); }
-
- private:
-  std::unique_ptr<config::OptionValue> list_;
-};
 
 void add_connection_options(config::OptionTable& table, ConnectionRules& rules) {
   table.add({.name = "max-concurrent-streams",
@@ -97,18 +51,7 @@ void add_http_options(config::OptionTable& table, ServerOptions& options) {
              .group = "Member",
              .help = "Also serve the gRPC API as JSON over HTTP, under /v3/ on the client URLs."},
             config::bind(options.enable_grpc_gateway));
-  table.add(
-      {.name = "cors",
-       .group = "Security",
-       .help = "Comma-separated origins (URLs) whose web pages may call this server from a "
-               "browser (CORS). Requests from other pages are refused. * allows all origins."},
-      std::make_unique<Origins>(options.origins));
-  table.add({.name = "host-whitelist",
-             .group = "Security",
-             .help = "Comma-separated host names that HTTP requests without TLS may use in their "
-                     "Host header. "
-                     "This protects against DNS rebinding. * allows all names."},
-            std::make_unique<InOneText>(options.host_whitelist));
+  config::add_http_access(table, options.origins, options.host_whitelist);
 }
 
 void add_slowness_options(config::OptionTable& table, ServerOptions& options) {

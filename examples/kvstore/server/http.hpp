@@ -5,16 +5,17 @@
 #include <memory>
 #include <string>
 
+#include "raftkit/http_access.hpp"
 #include "raftkit/stream.hpp"
 
 #include "grpc/request_memory.hpp"
-#include "http/access.hpp"
 #include "http/page.hpp"
 #include "server/asio.hpp"
 
 namespace kvstore {
 
 class JsonGateway;
+using raftkit::HttpAccess;
 
 struct HttpSite {
   std::map<std::string, HttpPage> pages;  ///< by path

@@ -54,22 +54,11 @@ std::vector<http2::Field> fields_of(const HttpAnswer& answer, const std::string&
 std::optional<HttpAnswer> access_refusal(const HttpSite& site,
                                          const HttpRequest& request,
                                          const HttpPeer& peer) {
-  const std::string_view host = text_of(request[http::field::host]);
-  if (!peer.is_encrypted && !site.access.admits(host)) {
-    return HttpAnswer{
-        http::status::misdirected_request,
-        kTextType,
-        "The host name '" + std::string(host) +
-            "' is not allowed. To allow it, add it to the server's --host-whitelist.\n"};
-  }
-  // A browser sends some requests without asking, so it is not enough to hide the answer.
-  const std::string_view origin = text_of(request[http::field::origin]);
-  if (site.access.admits_page(origin, host)) return std::nullopt;
-  return HttpAnswer{
-      http::status::forbidden,
-      kTextType,
-      "Requests from the origin '" + std::string(origin) +
-          "' are not allowed. To allow them, add that origin to the server's --cors.\n"};
+  const auto refused = site.access.refusal(text_of(request[http::field::origin]),
+                                           text_of(request[http::field::host]),
+                                           peer.is_encrypted);
+  if (!refused) return std::nullopt;
+  return HttpAnswer{http::int_to_status(refused->status), kTextType, refused->text};
 }
 
 void route(const HttpSite& site,

@@ -35,8 +35,7 @@ struct HttpPeer {
 [[nodiscard]] std::vector<http2::Field> fields_of(const HttpAnswer& answer,
                                                   const std::string& allowed_origin);
 
-/// Returns the error response if `site` does not allow the request's host or origin. With TLS any
-/// host is allowed, because the client has checked the certificate.
+/// Returns the error response if `site` does not allow the request's host or origin.
 [[nodiscard]] std::optional<HttpAnswer> access_refusal(const HttpSite& site,
                                                        const HttpRequest& request,
                                                        const HttpPeer& peer);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -49,6 +50,12 @@ class Channel {
   void send(const TypedCall& call, const CallLimits& limits, Answer<Bytes> answer);
   [[nodiscard]] Result<Bytes> wait(const TypedCall& call, const CallLimits& limits);
   [[nodiscard]] virtual Result<KeyGroups> key_groups() const = 0;
+  /// Returns the group of a request's key, or else the one that its caller has `named`.
+  [[nodiscard]] static Result<GroupId> group_for(
+      const RequestType& type,
+      const std::optional<std::string>& key,
+      std::optional<GroupId> named,
+      const std::function<Result<KeyGroups>()>& key_groups);
 
  protected:
   /// A call in the form that the state machine reads.
@@ -70,6 +77,7 @@ class Channel {
   [[nodiscard]] Result<Sealed> seal(const TypedCall& call) const;
 };
 
+[[nodiscard]] Error invalid_request(const RequestType& type, std::string_view why);
 /// The error of a call that has taken effect, and whose answer the caller cannot read.
 [[nodiscard]] Error unreadable_answer(const RequestType& type, const Error& why);
 

@@ -19,6 +19,12 @@ namespace raftkit::detail {
 
 enum class RequestKind : std::uint8_t { command, query, timer };
 
+/// A request as this release's codec writes it.
+struct Rewritten {
+  std::string body = {};
+  std::uint32_t version = 0;  ///< of its fields
+};
+
 /// What the caller of a request knows of its type.
 struct RequestType {
   std::uint32_t number = 0;
@@ -27,8 +33,8 @@ struct RequestType {
   const char* signature = "";
   /// Describes the request, and then its answer.
   void (*describe)(Layout&) = nullptr;
-  /// Decodes and validates a request, and returns its shard key.
-  Result<std::optional<std::string>> (*check)(std::string_view body) = nullptr;
+  /// Decodes and validates a request, and returns its shard key. `again` may be null.
+  Result<std::optional<std::string>> (*check)(std::string_view body, Rewritten* again) = nullptr;
 };
 
 struct Handler {
@@ -194,10 +200,16 @@ using Checked = CheckMachine<Machine, typename decltype(requests_of<Machine>()):
 // --- the tables
 
 template <class Request>
-Result<std::optional<std::string>> check_request(std::string_view body) {
+Result<std::optional<std::string>> check_request(std::string_view body, Rewritten* again) {
+  const RoomForRequest room(body.size());
   const Result<Request> request = Codec<Request>::decode(body, UnknownFields::refuse);
   if (!request) return request.error();
   if (auto valid = detail::validate_request(*request); !valid) return std::move(valid).error();
+  if (again != nullptr) {
+    FieldLevel all;
+    again->body = Codec<Request>::encode(*request, all);
+    again->version = all.highest();
+  }
   return detail::shard_key_of(*request);
 }
 

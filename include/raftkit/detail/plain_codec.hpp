@@ -230,7 +230,9 @@ template <class T>
 void unpack_container(Unpacker& in, T& container, UnknownFields unknown) {
   constexpr bool is_map = ShapeOf<T>::kValue == Shape::map;
   container.clear();
-  for (std::size_t left = is_map ? in.map() : in.array(); left > 0 && !in.has_failed(); --left) {
+  const std::size_t count =
+      in.reserve(is_map ? in.map() : in.array(), sizeof(typename T::value_type));
+  for (std::size_t left = count; left > 0 && !in.has_failed(); --left) {
     if constexpr (is_map) {
       std::pair<typename T::key_type, typename T::mapped_type> each{};
       detail::unpack(in, each.first, unknown);
@@ -303,6 +305,10 @@ struct Layout {
   std::vector<const void*> open = {};  ///< The structs that are being described.
 };
 
+/// A later release may add alternatives before the end.
+inline constexpr char kVariantBegins = 'V';
+inline constexpr char kVariantEnds = '!';
+
 template <class T>
 inline constexpr char kTagOf = 0;
 
@@ -337,13 +343,15 @@ void describe(Layout& out) {
     detail::describe_all<typename T::value_type, typename T::error_type>(out, '<', '>');
   } else if constexpr (shape == Shape::nullable) {
     if (out.level.admits(kSinceOf<T>)) detail::describe_all<typename T::value_type>(out, '(', ')');
-  } else if constexpr (shape ==
-                       Shape::variant) {  // It may gain alternatives, so only their versions count.
-    const std::size_t before = out.text.size();
+  } else if constexpr (shape == Shape::variant) {
     [&]<class... All>(std::variant<All...>*) {
-      (detail::describe<All>(out), ...);
+      detail::describe_all<All...>(out, kVariantBegins, kVariantEnds);
     }(static_cast<T*>(nullptr));
-    out.text.replace(before, std::string::npos, "v");
+  } else if constexpr (shape == Shape::number) {
+    using Number = decltype(detail::number_of(T{}));
+    out.text += (std::is_signed_v<Number> ? "i" : "u") + std::to_string(sizeof(Number));
+    if constexpr (requires { typename T::period; })
+      out.text += '*' + std::to_string(T::period::num) + '/' + std::to_string(T::period::den);
   } else if constexpr (shape == Shape::map) {
     detail::describe_all<typename T::key_type, typename T::mapped_type>(out, '[', ']');
   } else if constexpr (shape == Shape::list) {
@@ -351,7 +359,7 @@ void describe(Layout& out) {
   } else if constexpr (shape == Shape::tuple || shape == Shape::record) {
     detail::describe_record<T>(out);
   } else {
-    out.text += "??birs"[std::to_underlying(shape)];
+    out.text += "??b?rs"[std::to_underlying(shape)];
   }
 }
 

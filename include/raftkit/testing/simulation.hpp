@@ -20,6 +20,10 @@
 #include "raftkit/state_machine.hpp"
 #include "raftkit/types.hpp"
 
+namespace raftkit::detail {
+struct MachineType;
+}
+
 namespace raftkit::testing {
 
 /// What can go wrong. Most of it lasts for a while; `corrupt`, `reset`, `clock`, `transfer`,
@@ -359,6 +363,18 @@ struct SimulationOptions {
 
   /// An alternative to `command` that knows the group and the client's previous answer.
   std::function<Bytes(const SimCall&)> client_command = {};
+
+  /// What the simulator knows of a typed machine.
+  struct Typed {
+    const raftkit::detail::MachineType* machine =
+        nullptr;  ///< It is null for a state machine on bytes.
+    const raftkit::detail::MachineType* previous = nullptr;  ///< That of `previous_release`.
+    /// Makes the question of a read, whose answer `check_read` gets behind the byte `a`.
+    std::function<Bytes(std::uint64_t)> question = {};
+  };
+  /// Only Simulation sets it. With `placed`, every second client is then outside the cluster, and
+  /// runs the code of raftkit::connect() against that of the client port.
+  Typed typed = {};
 };
 
 /// Returns a random plan of the faults that fit the options' groups and witness. The seed decides

@@ -17,8 +17,8 @@ FEATURES: dict[str, dict[str, str]] = {
     "with_rocksdb": {"RocksDB": "rocksdb/[>=7.8]"},
 }
 # In the order in which a linker needs them.
-LAYERS = ("testing rocksdb assembly prometheus logging config typed msgpack runtime transport storage wal sessions tls wire hub driver core "
-          "base").split()
+LAYERS = ("testing rocksdb assembly prometheus logging config client typed msgpack runtime transport storage wal sessions tls wire hub "
+          "driver core base").split()
 
 
 class Raftkit(ConanFile):

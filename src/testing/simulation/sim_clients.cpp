@@ -6,6 +6,7 @@
 #include "base/records.hpp"
 #include "testing/check.hpp"
 #include "testing/simulation/placement/sim_placement.hpp"
+#include "testing/simulation/sim_outsider.hpp"
 
 namespace raftkit::testing {
 
@@ -60,6 +61,8 @@ SimTime SimClients::pause(std::size_t client) {
 
 void SimClients::begin(std::size_t client) {
   if (is_stopped_) return resting_.push_back(client);
+  if (options_.placed && options_.typed.machine != nullptr && client % 2 == 1)
+    return begin_outside(client);
   // As on a real host, a read with a function needs a replica.
   const bool reads_replica = options_.placed && options_.read && chance(world_.random, 40);
   if (options_.placed && !reads_replica) return begin_routed(client);
@@ -161,7 +164,9 @@ void SimClients::begin_routed(std::size_t client) {
     };
     const Bytes command =
         options_.command ? make_command(id) : ListCommand{input.key, id}.encode(draw_padding());
-    return layer.calls().propose(group_.id, command, options, {done, layer.executor()});
+    const auto bundling =
+        options_.typed.machine != nullptr ? runtime::Bundling::allowed : runtime::Bundling::never;
+    return layer.calls().propose(group_.id, command, options, {done, layer.executor()}, bundling);
   }
   const auto done = [finish](const Result<Bytes>& encoded) {
     const auto answer = base::decode_record<ListAnswer>(encoded);
@@ -170,6 +175,50 @@ void SimClients::begin_routed(std::size_t client) {
   };
   const Bytes query = Bytes::copy_of(std::string(1, static_cast<char>(input.key)));
   layer.calls().query(group_.id, query, options.retry_for, {done, layer.executor()});
+}
+
+void SimClients::begin_outside(std::size_t client) {
+  if (outsider_ == nullptr) {
+    outsider_ = std::make_shared<SimOutsider>(world_, group_.id);
+    outsider_->remote().directory().connect(seconds(10), [](const auto&) {});
+  }
+  const std::uint64_t id = add_pending(client, NodeId{0}, draws_read());
+  give_up_later(id);
+  if (pending_.at(id).operation.input.number) {
+    const auto done = [this, id](error_code code, const ProposeResult& proposed) {
+      if (pending_.contains(id))
+        code ? failed(id, code) : succeeded(id, proposed.index, {}, proposed.result);
+    };
+    return outsider_->remote().propose(group_.id, make_command(id), {done, outsider_->executor()});
+  }
+  const auto done = [this, id](const Result<Bytes>& answer) {
+    if (!pending_.contains(id)) return;
+    if (!answer) return failed(id, answer.error().code());
+    const Pending& pending = pending_.at(id);
+    judge_read({pending.client,
+                id,
+                {},
+                Bytes::copy_of('a' + std::string(answer->view())),
+                group_.id,
+                SimTime(pending.operation.call),
+                world_.now()},
+               {});
+    succeeded(id, pending.seen, {});
+  };
+  outsider_->remote().query(group_.id, options_.typed.question(id), {done, outsider_->executor()});
+}
+
+void SimClients::judge_read(const SimRead& read, NodeId node) const {
+  if (const SimComplaint complaint = options_.check_read ? options_.check_read(read) : std::nullopt)
+    require(false,
+            "reads: read ",
+            read.number,
+            " on node ",
+            node,
+            " at index ",
+            read.index,
+            ": ",
+            *complaint);
 }
 
 void SimClients::propose(std::uint64_t id, SimReplica& node, std::uint64_t number) {
@@ -229,17 +278,7 @@ void SimClients::look(std::uint64_t id, SimReplica& node) {
                        SimTime(pending.operation.call),
                        world_.now()};
     group_.replay.add(applied, {node.id(), id, std::string(read.result.view())});
-    if (const SimComplaint complaint =
-            options_.check_read ? options_.check_read(read) : std::nullopt)
-      require(false,
-              "reads: read ",
-              id,
-              " on node ",
-              node.id(),
-              " at index ",
-              applied,
-              ": ",
-              *complaint);
+    judge_read(read, node.id());
     return succeeded(id, applied, {});
   }
   const std::uint8_t key = pending.operation.input.key;
@@ -252,7 +291,8 @@ SimClients::Pending SimClients::take(std::uint64_t id) {
   world_.last_group = group_.id;
   Pending pending = std::move(pending_.at(id));
   pending_.erase(id);
-  if (world_.placement != nullptr)
+  if (world_.placement != nullptr &&
+      pending.node != NodeId{0})  // An outsider has a network of its own.
     world_.placement->judge().check_delay(group_, pending.node, SimTime(pending.operation.call));
   plan_next(pending.client);
   return pending;

@@ -19,6 +19,8 @@
 
 namespace raftkit::testing {
 
+class SimOutsider;
+
 /// The clients of one group. Owner: the simulation.
 class SimClients {
  public:
@@ -92,6 +94,8 @@ class SimClients {
   [[nodiscard]] Bytes make_command(std::uint64_t id) const;
   void give_up_later(std::uint64_t id);
   void begin_routed(std::size_t client);
+  void begin_outside(std::size_t client);
+  void judge_read(const SimRead& read, NodeId node) const;
   /// Fetches the group's state as a backup does, which must have all that clients were told of.
   void check_backup(placement::Placement& layer);
   void propose(std::uint64_t id, SimReplica& node, std::uint64_t number);
@@ -141,6 +145,7 @@ class SimClients {
   std::array<std::vector<ListOperation>, kLists> history_;
   Index last_position_;  // in the log, of what anybody was told of
   Counts counts_;
+  std::shared_ptr<SimOutsider> outsider_;  // the process of all clients outside the cluster
 };
 
 }  // namespace raftkit::testing

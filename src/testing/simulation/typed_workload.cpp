@@ -34,7 +34,7 @@ TypedCall checked_for_simulation(TypedCall call, RequestKind kind) {
                     ? " is no query, so queries() must not return it"
                     : " is no command that a client can send; give a query to queries()"));
   }
-  if (const auto valid = call.type->check(call.body); !valid)
+  if (const auto valid = call.type->check(call.body, nullptr); !valid)
     throw std::invalid_argument("the simulation has made an invalid " + name + ": " +
                                 valid.error().message());
   return call;
@@ -67,6 +67,7 @@ TypedWorkload::TypedWorkload(SimulationOptions& options,
     : state_(std::make_shared<State>(type, typed::newest_version(type))) {
   options.sessions = options.compare_states = true;
   options.member_state_machine = factory_of(type);
+  options.typed.machine = &type;
   options.client_command = [state = state_,
                             make = std::move(command)](const testing::SimCall& next) {
     TypedCall call = checked_for_simulation(make(next), RequestKind::command);
@@ -87,6 +88,10 @@ TypedWorkload::TypedWorkload(SimulationOptions& options,
 /// has risen. So all reads see one level, which every release of the run has.
 void TypedWorkload::set_queries(SimulationOptions& options,
                                 std::function<TypedCall(std::uint64_t)> query) {
+  options.typed.question = [query](std::uint64_t number) {
+    return typed::envelope_of(
+        typed::item_of(checked_for_simulation(query(number), RequestKind::query)));
+  };
   options.read = [state = state_, query](StateMachine& machine, std::uint64_t number) {
     const TypedCall call = checked_for_simulation(query(number), RequestKind::query);
     const auto level = machine.command_versions().level_of_typed;
@@ -108,6 +113,7 @@ void TypedWorkload::set_queries(SimulationOptions& options,
 
 void TypedWorkload::set_previous(SimulationOptions& options, const MachineType& previous) {
   state_->level_of_reads = typed::newest_version(previous);
+  options.typed.previous = &previous;
   const auto record = typed::record_of(state_->type, *typed::record_of(previous, ""));
   options.previous_release = [record,
                               make = factory_of(previous)](const testing::SimMember& member) {

@@ -90,7 +90,9 @@ Result<std::optional<HttpRequest>> HttpRequestReader::feed(std::span<const std::
   return std::optional(HttpRequest{std::string(message.method_string()),
                                    *std::move(path),
                                    headers_of(message),
-                                   parser.chunked() || parser.content_length().value_or(0) > 0});
+                                   parser.chunked() || parser.content_length().value_or(0) > 0,
+                                   {},
+                                   message.keep_alive()});
 }
 
 std::span<const std::byte> HttpRequestReader::rest() const {
@@ -102,9 +104,10 @@ struct HttpResponseReader::Parser {
   std::size_t taken_bytes = 0;
 };
 
-HttpResponseReader::HttpResponseReader() : parser_(std::make_unique<Parser>()) {
+HttpResponseReader::HttpResponseReader(std::size_t max_body_bytes)
+    : parser_(std::make_unique<Parser>()) {
   parser_->parser.header_limit(static_cast<std::uint32_t>(kMaxHttpHeaderBytes));
-  parser_->parser.body_limit(kMaxHttpBodyBytes);
+  parser_->parser.body_limit(max_body_bytes);
   // Not eager: Beast 1.74 would ignore the limit if a part of the body arrives with the header.
 }
 HttpResponseReader::HttpResponseReader(HttpResponseReader&&) noexcept = default;
@@ -153,7 +156,8 @@ std::span<const std::byte> HttpResponseReader::rest() const {
 std::string to_text(const HttpRequest& request) {
   std::string text = request.method + " " + request.target + " HTTP/1.1\r\n";
   append_headers(text, request.headers);
-  return text + "\r\n";
+  if (request.has_body) text += format_text("Content-Length: {}\r\n", request.body.size());
+  return std::move(text) + "\r\n" + request.body;
 }
 
 std::string to_text(const HttpResponse& response) {
@@ -162,9 +166,10 @@ std::string to_text(const HttpResponse& response) {
   std::string text = format_text("HTTP/1.1 {} {}\r\n", response.status, reason);
   append_headers(text, response.headers);
   if (!upgrades) {
-    text += format_text("Content-Length: {}\r\nConnection: close\r\n", response.body.size());
+    text += format_text("Content-Length: {}\r\n", response.body.size());
+    if (response.headers.find("Connection").empty()) text += "Connection: close\r\n";
   }
-  return text + "\r\n" + response.body;
+  return std::move(text) + "\r\n" + response.body;
 }
 
 HttpResponse refusal(const Error& error) {

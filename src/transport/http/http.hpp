@@ -1,5 +1,5 @@
-// HTTP/1.1 as far as the peer port speaks it: a request, whose body is not read, one response, and
-// the bytes behind it. Does no I/O. Keeps Beast out of all other headers.
+// HTTP/1.1 as far as raftkit's ports speak it: the head of a request, one response, and the bytes
+// behind them. Does no I/O. Keeps Beast out of all other headers.
 #pragma once
 
 #include <cstddef>
@@ -41,7 +41,9 @@ struct HttpRequest {
   std::string method;
   std::string target;  ///< when read: the decoded path, without host and query
   HttpHeaders headers;
-  bool has_body = false;  ///< which is not read
+  bool has_body = false;  ///< which HttpRequestReader does not read
+  std::string body = {};
+  bool keeps_alive = false;  ///< when read: the client may send another request
 };
 
 struct HttpResponse {
@@ -67,7 +69,7 @@ class HttpRequestReader {
 /// Collects one response. Owner: one connection.
 class HttpResponseReader {
  public:
-  HttpResponseReader();
+  explicit HttpResponseReader(std::size_t max_body_bytes = kMaxHttpBodyBytes);
   HttpResponseReader(HttpResponseReader&&) noexcept;
   HttpResponseReader& operator=(HttpResponseReader&&) noexcept;
   ~HttpResponseReader();
@@ -86,7 +88,7 @@ class HttpResponseReader {
 };
 
 [[nodiscard]] std::string to_text(const HttpRequest& request);
-/// Adds Content-Length and, unless it is an upgrade, Connection: close.
+/// Adds Content-Length and, unless it is an upgrade or has that header, Connection: close.
 [[nodiscard]] std::string to_text(const HttpResponse& response);
 
 /// The answer to what is no request, in the words of the error.

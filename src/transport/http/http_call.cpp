@@ -31,6 +31,7 @@ void HttpCall::start(Resolver& resolver,
             Error(Errc::timed_out, to_string(self->url_) + ": timed out waiting for a response"));
     });
   }
+  if (is_reused_) return write_request();
   if (tunnel_ == nullptr) return resolve(resolver);
   tunnel_->dial(host_and_port(url_),
                 dialled_.emplace(stream_.get_executor(), on_connected()).sender());
@@ -90,6 +91,7 @@ void HttpCall::encrypt() {
 }
 
 void HttpCall::write_request() {
+  has_sent_ = true;
   asio::async_write(stream_,
                     asio::buffer(request_),
                     [self = shared_from_this()](boost::system::error_code ec, std::size_t) {
@@ -113,6 +115,8 @@ void HttpCall::read_response() {
 void HttpCall::on_bytes(std::size_t count) {
   auto response = reader_.feed(std::span(buffer_).first(count));
   if (!response) return fail(PeerState::disconnected, std::move(response).error());
+  constexpr std::size_t largest_read = std::size_t{256} << 10;
+  if (!*response && count == buffer_.size()) buffer_.resize(std::min(8 * count, largest_read));
   if (!*response) return read_response();
   answer(**std::move(response));
 }

@@ -52,6 +52,15 @@ class HttpCall : public std::enable_shared_from_this<HttpCall> {
              std::optional<std::chrono::milliseconds> timeout = std::nullopt);
   void cancel();
 
+  /// Makes start() use the connection of an earlier call.
+  void reuse(Stream stream) {
+    stream_ = std::move(stream);
+    is_reused_ = true;
+  }
+  void allow_response_of(std::size_t bytes) { reader_ = HttpResponseReader(bytes); }
+  /// Returns whether the other side may have got a part of the request.
+  [[nodiscard]] bool has_sent() const { return has_sent_; }
+
  private:
   void resolve(Resolver& resolver);
   void connect(const Addresses& addresses);
@@ -76,7 +85,9 @@ class HttpCall : public std::enable_shared_from_this<HttpCall> {
   asio::steady_timer timer_;
   std::string request_;
   HttpResponseReader reader_;
-  std::array<std::byte, 4096> buffer_{};
+  std::vector<std::byte> buffer_ = std::vector<std::byte>(4096);
+  bool is_reused_ = false;
+  bool has_sent_ = false;
   std::optional<Callbacks> callbacks_;  ///< empty: over
 };
 

@@ -8,7 +8,7 @@ import sys
 
 from harness.cases import NOT_INSTALLED, Failed
 from harness.containers import NAMESPACES
-from harness.host_machines import HOSTS, STEP_SECONDS, Unavailable
+from harness.host_machines import STEP_SECONDS, Unavailable
 from harness.seeds import SEED
 
 
@@ -37,10 +37,10 @@ def freeze(cluster, host):
 
 
 def partition(cluster, side, has_quorum):
-    for host in HOSTS:
-        cluster.drop_packets(host, [other for other in HOSTS if (other in side) != (host in side)])
+    for host in cluster.hosts:
+        cluster.drop_packets(host, [other for other in cluster.hosts if (other in side) != (host in side)])
     yield has_quorum
-    for host in HOSTS:
+    for host in cluster.hosts:
         cluster.drop_packets(host, [])
 
 
@@ -49,18 +49,18 @@ def isolate(cluster, host):
 
 
 def split_in_halves(cluster, host):
-    yield from partition(cluster, {host, (host + 1) % len(HOSTS)}, False)
+    yield from partition(cluster, {host, (host + 1) % len(cluster.hosts)}, False)
 
 
 def cut_one_link(cluster, host):
-    cluster.drop_packets(host, [(host + 1) % len(HOSTS)])
+    cluster.drop_packets(host, [(host + 1) % len(cluster.hosts)])
     yield False
     cluster.drop_packets(host, [])
 
 
 def refuse_calls(cluster, host):
     """The host's own connections still work."""
-    cluster.drop_packets(host, [other for other in HOSTS if other != host], "tcp dport 7101")
+    cluster.drop_packets(host, [other for other in cluster.hosts if other != host], "tcp dport 7101")
     yield False
     cluster.drop_packets(host, [])
 
@@ -72,8 +72,8 @@ def cut_power(cluster, host):
 
 
 def cut_all_power(cluster, _host):
-    cluster.cut_power(HOSTS)
-    for host in HOSTS:
+    cluster.cut_power(cluster.hosts)
+    for host in cluster.hosts:
         cluster.start(host)
     yield False
 

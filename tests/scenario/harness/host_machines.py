@@ -36,6 +36,7 @@ def address(host):
 
 class Machines:
     """Each host takes one line at a time on its standard input. Its data and its log are in `directory`."""
+    hosts = HOSTS
 
     def __init__(self, program: str, directory: pathlib.Path, flags: list[str]) -> None:
         self.program = program
@@ -88,7 +89,7 @@ class Machines:
             must("mount", "-t", "tmpfs", "tmpfs", "/run")  # `ip netns` keeps its names there.
             must("ip", "-batch", "-", stdin="link add name switch type bridge\naddress add 10.0.0.254/24 dev switch\n"
                                             "link set switch up\n")
-            for host in HOSTS:
+            for host in self.hosts:
                 self._connect(host)
                 self._make_disk(host)
         except (RuntimeError, FileNotFoundError) as error:

@@ -158,6 +158,25 @@ TEST_CASE("The plain codec refuses what would overflow a field, the stack or the
   CHECK_THROWS_WITH(encoded(Tree{{deepest}}), Catch::Contains("nested"));
 }
 
+struct Chain {
+  std::vector<std::expected<Chain, int>> next;
+};
+
+TEST_CASE("A request leaves room for its handler, and stands for a limited amount of memory") {
+  Chain chain;
+  for (std::size_t depth = 1; depth < 64; ++depth)
+    chain = Chain{{std::move(chain)}};
+  CHECK(detail::check_request<Chain>(encoded(chain), nullptr).has_value());
+  CHECK_THAT(message_of(detail::check_request<Chain>(encoded(Chain{{chain}}), nullptr)),
+             Catch::Contains("more than 64 deep"));
+  CHECK(decoded<Chain>(encoded(Chain{{chain}})).has_value());
+
+  using Sparse = std::vector<std::optional<std::pair<Hold<1>, Hold<1>>>>;
+  CHECK_THAT(message_of(detail::check_request<Sparse>(
+                 encoded(std::vector<std::optional<int>>(500'000)), nullptr)),
+             Catch::Contains("too much memory"));
+}
+
 struct Hall {
   using Requests = std::variant<pb::Seat>;
 

@@ -49,8 +49,9 @@ TEMPLATE_TEST_CASE("A timer fires once at its time unless it is cancelled, also 
   CHECK(must(bench.call(Holders{})) == Holders::Answer{{"cancelled", "bob"}});
 
   CHECK(must(bench.call(Take<1>{"fires", {"cy"}}))->number == 4);
+  must(bench.call(Take<1>{"never", {"di"}, std::chrono::milliseconds::max()})).value();
   bench.advance(1h);
-  CHECK(must(bench.call(Holders{})).size() == 2);
+  CHECK(must(bench.call(Holders{})).size() == 3);
 }
 
 TEMPLATE_TEST_CASE("Nothing above the level is applied, answered or kept",
@@ -179,8 +180,28 @@ TEST_CASE("A release that has forgotten a version is noticed") {
   CHECK(
       objection_to<First, Release<Other<9, int, int, 1>>, First, Release<Other<9, bool, int, 1>>>()
           .empty());
-  CHECK(objection_to<First, Release<Other<1, std::int64_t, int>>>().empty());
+  CHECK_THAT((objection_to<First, Release<Other<1, std::int64_t, int>>>()),
+             Contains("other fields"));
   CHECK(objection_to<InMemory<0>, InMemory<1>, InMemory<0>>().empty());
+}
+
+template <class One, class Two>
+bool are_alike() {
+  detail::Layout one{FieldLevel()};
+  detail::Layout two{FieldLevel()};
+  detail::describe<std::pair<One, bool>>(one);
+  detail::describe<std::pair<Two, bool>>(two);
+  return typed::is_same_layout(one.text, two.text);
+}
+
+TEST_CASE("A variant may gain alternatives, but no type may change") {
+  using std::variant;
+  CHECK(are_alike<variant<int>, variant<int, variant<bool>, Hold<0>>>());
+  CHECK(are_alike<variant<variant<int, bool>, bool>, variant<variant<int>>>());
+  CHECK_FALSE(are_alike<variant<Hold<0>>, variant<std::tuple<std::string, std::uint64_t, int>>>());
+  CHECK_FALSE(are_alike<variant<int>, variant<bool, int>>());
+  CHECK_FALSE(are_alike<int, unsigned>());
+  CHECK_FALSE(are_alike<std::chrono::seconds, std::chrono::milliseconds>());
 }
 
 // --- the timers' rows

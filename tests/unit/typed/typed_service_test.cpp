@@ -129,7 +129,7 @@ TEMPLATE_TEST_CASE("Typed machines and those on bytes refuse each other's direct
 
 struct Forgetful {
   struct Reset {
-    static constexpr int kNumber = 9;
+    static constexpr int kNumber = 99;
     using Answer = void;
   };
   using Requests = std::variant<Reset>;
@@ -141,7 +141,7 @@ TEST_CASE("A start refuses a forgotten version, and several groups for the keys 
   must(must(Service::start<OnDatabase<0>>(places.member(0))).call(Take<0>{"a", {"ann"}})).value();
 
   CHECK_THAT(message_of(Service::start<Forgetful>(places.member(0))),
-             Contains("Forgetful::Reset with the number 9") && Contains("kSince = 1"));
+             Contains("Forgetful::Reset with the number 99") && Contains("kSince = 1"));
   CHECK_THAT(message_of(Service::start<OnDatabase<0>>(places.placed(0, 4))),
              Contains("all keys in one group"));
   HostLaunchOptions unplaced = places.placed(0, 1);

@@ -1,8 +1,8 @@
-#include "typed/envelope.hpp"
+#include "base/envelope.hpp"
 
 #include <algorithm>
 
-namespace raftkit::typed {
+namespace raftkit::base {
 
 namespace {
 
@@ -16,26 +16,30 @@ constexpr std::uint32_t kBodyField = 4;
 
 }  // namespace
 
-Item item_of(const detail::TypedCall& call) {
-  return {call.type->number,
-          std::max(call.type->since, call.version),
-          call.type->kind == detail::RequestKind::query ? call.reader_version : 0,
-          call.body};
-}
-
-Bytes envelope_of(const Item& item) {
-  base::ProtoWriter head;
-  head.varint(kNumberField, item.number);
-  head.varint(kVersionField, item.version);
-  head.varint(kReaderField, item.reader_version);
-  head.text_head(kBodyField, item.body.size());
-  const std::array<std::string_view, 3> parts = {kEnvelopeMagic, head.bytes(), item.body};
-  return Bytes::build(parts[0].size() + parts[1].size() + parts[2].size(),
-                      [&](std::span<std::byte> out) {
-                        auto next = out.begin();
-                        for (const std::string_view part : parts)
-                          next = std::ranges::copy(std::as_bytes(std::span(part)), next).out;
-                      });
+Bytes envelope_of(std::span<const Item> items) {
+  constexpr std::size_t most_head_bytes = 24;
+  std::size_t size = kEnvelopeMagic.size();
+  for (const Item& item : items)
+    size += most_head_bytes + item.body.size();
+  std::size_t used = 0;
+  const Bytes room = Bytes::build(size, [&](std::span<std::byte> out) {
+    const auto append = [&](std::string_view part) {
+      std::ranges::copy(std::as_bytes(std::span(part)),
+                        out.subspan(std::exchange(used, used + part.size())).begin());
+    };
+    append(kEnvelopeMagic);
+    ProtoWriter head;
+    for (const Item& item : items) {
+      head = ProtoWriter(head.take());
+      head.varint(kNumberField, item.number);
+      head.varint(kVersionField, item.version);
+      head.varint(kReaderField, item.reader_version);
+      head.text_head(kBodyField, item.body.size());
+      append(head.bytes());
+      append(item.body);
+    }
+  });
+  return room.slice(0, used);
 }
 
 Items::Items(std::string_view envelope)
@@ -61,7 +65,7 @@ std::optional<Item> Items::next() {
 }
 
 Result<Bytes> take_answer(Bytes& result) {
-  base::ProtoReader reader(result.view());
+  ProtoReader reader(result.view());
   if (reader.next() != 1 || !reader.is_text())
     return Error(Errc::commit_unknown, "the command's result is not that of a typed state machine");
   const auto begin = static_cast<std::size_t>(reader.text().data() - result.view().data());
@@ -70,4 +74,4 @@ Result<Bytes> take_answer(Bytes& result) {
   return answer;
 }
 
-}  // namespace raftkit::typed
+}  // namespace raftkit::base

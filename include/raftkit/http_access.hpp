@@ -1,16 +1,25 @@
 // Access control for HTTP requests by their Host and Origin headers (CORS).
+//
+// Tier: expert.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "raftkit/config.hpp"
 
-namespace kvstore {
+namespace raftkit {
 
-/// Adds the port that belongs to the origin's scheme, which browsers leave out.
-[[nodiscard]] std::string with_port(std::string_view origin);
+namespace config {
+
+/// Adds --cors and --host-whitelist. Both lists must outlive the table.
+void add_http_access(OptionTable& table,
+                     std::vector<std::string>& origins,
+                     std::vector<std::string>& hosts);
+
+}  // namespace config
 
 /// Implements --host-whitelist and --cors. Immutable.
 class HttpAccess {
@@ -33,10 +42,21 @@ class HttpAccess {
   /// the same, so the name must be one that a stranger cannot own.
   [[nodiscard]] bool admits_page(std::string_view origin, std::string_view host) const;
 
+  /// The response to a request that is not allowed.
+  struct Refusal {
+    unsigned status = 0;  ///< 421 or 403
+    std::string text;     ///< It names the option that would allow the request.
+  };
+  /// Applies both rules. With TLS any host is allowed, because the client has checked the
+  /// certificate.
+  [[nodiscard]] std::optional<Refusal> refusal(std::string_view origin,
+                                               std::string_view host,
+                                               bool is_encrypted) const;
+
  private:
   std::vector<std::string> hosts_;
   std::vector<std::string> origins_;
   std::vector<std::string> own_names_;
 };
 
-}  // namespace kvstore
+}  // namespace raftkit
