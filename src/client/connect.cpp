@@ -225,7 +225,7 @@ Result<std::shared_ptr<detail::Channel>> detail::connect_channel(
                  : std::shared_ptr<Tls>();
   if (!tls) return std::move(tls).error();
   return base::no_throw(Errc::overloaded, [&]() -> Result<std::shared_ptr<Channel>> {
-    const std::shared_ptr<client::RemoteChannel> channel(
+    std::shared_ptr<client::RemoteChannel> channel(
         std::make_unique<client::RemoteChannel>(given, options, *std::move(tls)).release(),
         client::RemoteChannel::destroy);
     const auto cluster = channel->connect(options.connect_timeout);

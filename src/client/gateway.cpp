@@ -80,6 +80,29 @@ struct Gateway::Batch {
     return bytes.fetch_add(result.size()) < kEnoughResponseBytes && sender.hold(result.size());
   }
 
+  void end_query(std::size_t place, const Result<Bytes>& seen) {
+    if (!seen) return fail(place, seen.error());
+    if (!has_room_for(*seen))
+      return fail(place,
+                  Error(Errc::overloaded, "the response is full; send fewer queries at once"));
+    all.answers[place].results.emplace_back(seen->view());
+    count_answer();
+  }
+  void end_proposal(std::size_t place, Result<ProposeResult> outcome) {
+    Answer& own = all.answers[place];
+    if (!outcome) own.session = 0;
+    if (!outcome) return fail(place, outcome.error());
+    if (own.session == 0 && !has_room_for(outcome->result))
+      return fail(place, Error(Errc::commit_unknown, "the response is full; send the call again"));
+    if (own.session == 0) own.index = outcome->index;
+    while (!outcome->result.empty()) {
+      const auto next = base::take_answer(outcome->result);
+      if (!next) return fail(place, next.error());
+      own.results.emplace_back(next->view());
+    }
+    count_answer();
+  }
+
   Sender sender;
   Answers all;
   std::function<void(Answers)> done;
@@ -207,14 +230,7 @@ void Gateway::begin(const Call& call, const std::shared_ptr<Batch>& batch, std::
   if (call.kind == Call::Kind::query || call.kind == Call::Kind::watch) {
     const auto known = call.kind == Call::Kind::watch ? std::optional(call.known) : std::nullopt;
     return backend_->query(
-        group, sealed->envelope, known, timeout, [batch, place](const Result<Bytes>& seen) {
-          if (!seen) return batch->fail(place, seen.error());
-          if (!batch->has_room_for(*seen))
-            return batch->fail(
-                place, Error(Errc::overloaded, "the response is full; send fewer queries at once"));
-          batch->all.answers[place].results.emplace_back(seen->view());
-          batch->count_answer();
-        });
+        group, sealed->envelope, known, timeout, std::bind_front(&Batch::end_query, batch, place));
   }
   const std::uint64_t first_unanswered =
       call.first_unanswered == 0 ? call.sequence : call.first_unanswered;
@@ -236,21 +252,8 @@ void Gateway::begin(const Call& call, const std::shared_ptr<Batch>& batch, std::
     request = SessionCommand{
         session_of(name, call.session), call.sequence, first_unanswered, sealed->envelope};
   }
-  backend_->forward(group, std::move(request), timeout, [batch, place](Result<ProposeResult> done) {
-    Answer& own = batch->all.answers[place];
-    if (!done) own.session = 0;
-    if (!done) return batch->fail(place, done.error());
-    if (own.session == 0 && !batch->has_room_for(done->result))
-      return batch->fail(place,
-                         Error(Errc::commit_unknown, "the response is full; send the call again"));
-    if (own.session == 0) own.index = done->index;
-    while (!done->result.empty()) {
-      const auto next = base::take_answer(done->result);
-      if (!next) return batch->fail(place, next.error());
-      own.results.emplace_back(next->view());
-    }
-    batch->count_answer();
-  });
+  backend_->forward(
+      group, std::move(request), timeout, std::bind_front(&Batch::end_proposal, batch, place));
 }
 
 /// An unused session ends after a minute, so one client cannot fill a group's table with those.

@@ -34,7 +34,7 @@ class HeldBytes {
 
   [[nodiscard]] bool add(std::size_t bytes) {
     constexpr std::size_t free_bytes = 8'192;
-    if ((asked_ += bytes) <= free_bytes) return true;
+    if (asked_.fetch_add(bytes) + bytes <= free_bytes) return true;
     if (!memory_->take(share_, bytes)) return false;
     taken_ += bytes;
     return true;

@@ -102,6 +102,7 @@ void Packer::sort(const std::vector<std::size_t>& offsets) {
 struct Unpacker::Visitor : msgpack::null_visitor {
   explicit Visitor(Unpacker& owner) : own(owner) {}
 
+  // NOLINTBEGIN(bugprone-derived-method-shadowing-base-method): as msgpack wants it
   bool visit_nil() { return add({Kind::nil}); }
   bool visit_boolean(bool value) { return add({Kind::boolean, 0, value ? 1U : 0U}); }
   bool visit_positive_integer(std::uint64_t value) { return add({Kind::natural, 0, value}); }
@@ -120,6 +121,7 @@ struct Unpacker::Visitor : msgpack::null_visitor {
   static bool visit_ext(const char* /*data*/, std::uint32_t /*size*/) { return false; }
   bool start_array(std::uint32_t size) { return add({Kind::array, size}); }
   bool start_map(std::uint32_t size) { return add({Kind::map, size}); }
+  // NOLINTEND(bugprone-derived-method-shadowing-base-method)
 
   bool add(const Item& item) {  // NOLINT(readability-make-member-function-const): it changes `own`
     own.items_.push_back(item);

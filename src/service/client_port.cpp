@@ -72,7 +72,7 @@ Result<std::shared_ptr<ClientPort>> ClientPort::open(ClientPortOptions options,
                                                      std::size_t max_command_bytes,
                                                      const std::shared_ptr<LogSink>& log) {
   if (auto good = complete_port(options, member, *log); !good) return std::move(good).error();
-  const auto port = std::make_shared<ClientPort>(options, max_command_bytes, log);
+  auto port = std::make_shared<ClientPort>(options, max_command_bytes, log);
   auto opened = options.tls.auto_tls ? Result<void>() : port->open_tls(options.tls.options);
   if (opened) opened = port->server_.listen(options.listen_urls, kListenOption);
   if (!opened) return std::move(opened).error();

@@ -68,6 +68,7 @@ std::string wait_until_free(const Service& service) {
 
 }  // namespace
 
+// NOLINTNEXTLINE(bugprone-exception-escape): an exception should end the program
 int main(int argc, char** argv) {
   LaunchOptions options;
   if (const auto status = start_program(options, argc, argv)) return *status;

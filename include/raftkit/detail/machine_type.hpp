@@ -178,8 +178,10 @@ struct CheckMachine<Machine, std::variant<All...>> {
   static_assert(
       kHasRightState,
       "a machine whose handlers take a Database keeps its state there, and has no fields");
+  // NOLINTBEGIN(bugprone-sizeof-expression): it instantiates the checks
   static_assert((... &&
                  (sizeof(CheckRequest<Machine, All, mistake_of<Machine, All, All...>()>) > 0)));
+  // NOLINTEND(bugprone-sizeof-expression)
   static constexpr bool kIsRight =
       kHasRightState && (... && (mistake_of<Machine, All, All...>() == Mistake::none));
   template <class Request>

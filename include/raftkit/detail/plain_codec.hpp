@@ -162,6 +162,7 @@ void pack_container(Packer& out, const T& container, FieldLevel& level) {
 template <class T>
 void pack_record(Packer& out, const T& record, FieldLevel& level) {
   detail::with_fields(record, [&]<class... Fields>(const Fields&... fields) {
+    // NOLINTNEXTLINE(bugprone-sizeof-expression): it instantiates the check
     static_assert(sizeof(FieldList<Fields...>) > 0);
     [[maybe_unused]] std::size_t seen = 0;
     std::size_t kept = 0;

@@ -1,3 +1,5 @@
+#include <list>
+
 #include <boost/asio/read.hpp>
 #include <boost/asio/write.hpp>
 #include <catch2/catch.hpp>
@@ -99,11 +101,23 @@ TEST_CASE("A client reaches only the machine's commands and queries") {
   CHECK(error_of_command({99, "\x90", 2}) == Errc::level_too_low);
   CHECK(error_of_command({Mark::kNumber, "\x90"}, kHostListGroup) == Errc::not_found);
   CHECK(error_of_command({Free::kNumber, "\x90"}, GroupId{3}) == Errc::invalid_argument);
+}
+
+TEST_CASE("A command needs its own kind of call, and a sequence") {
+  const ServedShop served;
+  const std::uint64_t session = answer_to(served.url(0), {Kind::open, GroupId{0}}).session;
+
   CHECK(answer_to(served.url(0), {Kind::query, {}, {{Mark::kNumber, "\x90"}}}).error ==
         Errc::invalid_argument);
   CHECK(
       answer_to(served.url(0), {Kind::command, {}, {{Mark::kNumber, "\x90"}}, session, 0}).error !=
       Errc{});
+  CHECK(must(served.hosts[0]->call(Marks{})).empty());
+}
+
+TEST_CASE("A repeated call is applied once") {
+  const ServedShop served;
+  const std::uint64_t session = answer_to(served.url(0), {Kind::open, GroupId{0}}).session;
 
   const client::Call repeated{Kind::command, {}, {{Mark::kNumber, "\x91\x07"}}, session, 20};
   CHECK(answer_to(served.url(0), repeated).results == std::vector{"\xA1\x37"s});
@@ -170,7 +184,10 @@ TEST_CASE("The port answers what is no call with a status") {
   CHECK(status_of(post("", "Expect: 100-continue\r\n", 5)) == 100);
   CHECK(status_of(post("\xFF")) == 400);
   CHECK(status_of(post(too_many)) == 400);
+}
 
+TEST_CASE("The port answers pipelined requests in their order") {
+  const ServedShop served;
   RawConnection pipelined(served.url(0));
   CHECK(pipelined.ask(post("\x18\x01") + post("\xFF")) == 200);
   CHECK(pipelined.ask("") == 400);

@@ -30,7 +30,7 @@ class ServedShop {
     return ports_.urls().at(member);
   }
   [[nodiscard]] Client<Shop> connected() const { return must(connect<Shop>(url(0))); }
-  [[nodiscard]] Client<Shop> inside() const { return *hosts[0]; }
+  [[nodiscard]] Client<Shop> inside() const { return hosts[0]->in_group({}); }
 
  private:
   TypedHosts places_;

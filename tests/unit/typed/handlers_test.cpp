@@ -118,11 +118,8 @@ TEST_CASE("A handler cannot store what would be lost") {
   CHECK_THROWS_WITH(bench.call(Careless::Try{false}), Contains("kVersion = 1"));
 }
 
-TEST_CASE(
-    "A replica proposes only known commands, and stops at a committed one that it cannot decode") {
+TEST_CASE("A replica proposes only known commands, and stops at an unknown committed one") {
   typed::MemoryMachine machine(detail::machine_type<InMemory<0>>(), {}, [] { return 0; });
-  FieldLevel all;
-  const std::string newer = Codec<Take<1>>::encode({"a", {"ann", 0, "note"}}, all);
   const std::vector<Bytes> unknown = {
       Bytes::copy_of("bytes"),
       typed::envelope_of({.number = FreeAll::kNumber, .body = "\x90"}),
@@ -130,12 +127,16 @@ TEST_CASE(
       typed::envelope_of({.number = Holders::kNumber, .body = "\x90"}),
       typed::envelope_of({.number = Free::kNumber, .body = "\x90"}).slice(0, 6)};
   Bytes result;
-  for (const Bytes& payload : unknown) {
-    CHECK_THROWS_AS(machine.command_versions().of(payload), std::invalid_argument);
-    const Command command{{}, payload};
-    CHECK_THROWS_AS(machine.apply({&command, 1}, {}, {&result, 1}), std::runtime_error);
-  }
+  const Command command{{}, unknown.at(GENERATE(0U, 1U, 2U, 3U, 4U))};
+  CHECK_THROWS_AS(machine.command_versions().of(command.payload), std::invalid_argument);
+  CHECK_THROWS_AS(machine.apply({&command, 1}, {}, {&result, 1}), std::runtime_error);
+}
 
+TEST_CASE("A replica stops at a committed command that it cannot decode") {
+  typed::MemoryMachine machine(detail::machine_type<InMemory<0>>(), {}, [] { return 0; });
+  FieldLevel all;
+  const std::string newer = Codec<Take<1>>::encode({"a", {"ann", 0, "note"}}, all);
+  Bytes result;
   CHECK(machine.command_versions().of(
             typed::envelope_of({.number = FreeAll::kNumber, .version = 1})) == 1);
   const Command command{{}, typed::envelope_of({.number = Take<0>::kNumber, .body = newer})};

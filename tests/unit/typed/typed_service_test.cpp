@@ -51,7 +51,7 @@ TEMPLATE_TEST_CASE("A member keeps its state, timers and numbers through a resta
 TEST_CASE("A call blocks, or takes a callback or a completion token") {
   const TypedHosts places(1);
   std::optional service(must(Service::start<InMemory<0>>(places.member(0))));
-  const Client<InMemory<0>> client = *service;
+  const Client<InMemory<0>> client = service->in_group({});
 
   for (const char* seat : {"a", ""}) {
     std::promise<std::pair<bool, std::thread::id>> called;
@@ -64,6 +64,7 @@ TEST_CASE("A call blocks, or takes a callback or a completion token") {
   }
   CHECK(must(client.call(Look<0>{"a"}, {}, asio::use_future).get())->number == 1);
 
+#ifdef BOOST_ASIO_HAS_CO_AWAIT  // Boost 1.74 knows no coroutines of clang's
   asio::io_context io;
   bool has_ended = false;
   const auto steps = [&]()
@@ -76,8 +77,9 @@ TEST_CASE("A call blocks, or takes a callback or a completion token") {
   asio::co_spawn(io, steps, asio::detached);
   io.run();
   CHECK(has_ended);
+#endif
 
-  const Replica on_bytes = *service;
+  const Replica& on_bytes = *service;
   CHECK_THAT(message_of(on_bytes.propose(Bytes::copy_of("x"))), Contains("use call()"));
   CHECK_THAT(message_of(on_bytes.query(Bytes::copy_of("x"))), Contains("use call()"));
   service.reset();
@@ -106,13 +108,13 @@ TEMPLATE_TEST_CASE("Typed machines and those on bytes refuse each other's direct
     if (is_typed) {
       const auto service = Service::start<TestType>(options);
       return service.and_then([](const auto& own) { return own.call(Take<0>{"a"}); })
-          .and_then([&](auto) { return service->backup(backups / "backup"); })
-          .transform([](auto) {});
+          .and_then([&](const auto&) { return service->backup(backups / "backup"); })
+          .transform([](const auto&) {});
     }
     const auto service = Service::start(options);
     return service.and_then([](const auto& own) { return own.propose(Bytes::copy_of("a")); })
-        .and_then([&](auto) { return service->backup(backups / "backup"); })
-        .transform([](auto) {});
+        .and_then([&](const auto&) { return service->backup(backups / "backup"); })
+        .transform([](const auto&) {});
   };
   const bool is_typed = GENERATE(false, true);
   must(run(is_typed));
@@ -153,6 +155,13 @@ TEST_CASE("A start refuses a forgotten version, and several groups for the keys 
         Hold<1>{"ann", 1});
 }
 
+void check_is_at_level_0(const Client<OnDatabase<1>>& upgraded) {
+  for (const GroupId group : must(upgraded.groups())) {
+    CHECK(error_of(upgraded.in_group(group).call(FreeAll{})) == Errc::level_too_low);
+    CHECK(error_of(upgraded.in_group(group).call(Level{})) == Errc::level_too_low);
+  }
+}
+
 TEST_CASE("Five placed hosts serve any key through a rolling upgrade, a dead host and a restore") {
   const TypedHosts places(5);
   const TemporaryDirectory backups;
@@ -170,10 +179,7 @@ TEST_CASE("Five placed hosts serve any key through a rolling upgrade, a dead hos
     if (host == 4) break;
     CHECK(!must(upgraded.call(Take<1>{std::to_string(host), {"bob"}}))->note);
     CHECK(must(older[4]->call(Look<0>{std::to_string(host)}))->holder == "bob");
-    for (const GroupId group : must(upgraded.groups())) {
-      CHECK(error_of(upgraded.in_group(group).call(FreeAll{})) == Errc::level_too_low);
-      CHECK(error_of(upgraded.in_group(group).call(Level{})) == Errc::level_too_low);
-    }
+    check_is_at_level_0(upgraded);
   }
   await_level(*newer[0], Level{});
   newer[4].reset();
