@@ -40,7 +40,7 @@ for n in 1 2 3; do
     sleep 0.1
   done
 done
-[ "$(sort m?.out | xargs)" = "1 2 3" ]
+[[ $(sort m?.out | xargs) =~ ^[246]\ [46]\ 6$ ]] # Each member adds 2, and then reads.
 kill -TERM "${members[@]}"
 for member in "${members[@]}"; do wait "$member"; done
 trap - EXIT
