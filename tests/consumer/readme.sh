@@ -40,7 +40,7 @@ for n in 1 2 3; do
     sleep 0.1
   done
 done
-[[ $(sort m?.out | xargs) =~ ^[246]\ [46]\ 6$ ]] # Each member adds 2, and then reads.
+[[ $(sort m?.out | xargs) =~ ^[123]\ [23]\ 3$ ]] # Each member adds 1, and then reads.
 kill -TERM "${members[@]}"
 for member in "${members[@]}"; do wait "$member"; done
 trap - EXIT
