@@ -44,7 +44,7 @@ class Gateway : public std::enable_shared_from_this<Gateway> {
   struct Sender {
     std::string name = {};  ///< from a verified certificate
     std::string address = {};
-    /// Counts the bytes of a result, on any thread. It returns false if they find no room.
+    /// Counts the bytes of a result, on any thread. It returns false at the memory limit.
     std::function<bool(std::size_t)> hold = [](std::size_t) { return true; };
   };
 
