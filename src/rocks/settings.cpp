@@ -20,6 +20,7 @@
 #include "rocks/memory_overlay.hpp"
 #include "rocks/patient_files.hpp"
 #include "rocks/pool.hpp"
+#include "rocks/tree_memtable.hpp"
 
 namespace raftkit::rocks {
 
@@ -160,9 +161,10 @@ void make_tables_safe(rocksdb::ColumnFamilyOptions& family) {
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
 }
 
-/// Only a skip list seeks backwards, and a hint for its insertions can be damaged by a range.
+/// Of RocksDB's own memtables, only the skip list seeks backwards, and a hint for its insertions
+/// can be damaged by a range.
 void make_memtables_safe(rocksdb::ColumnFamilyOptions& family) {
-  family.memtable_factory = std::make_shared<rocksdb::SkipListFactory>();
+  family.memtable_factory = memtables_for(family);
   family.memtable_insert_with_hint_prefix_extractor = nullptr;
   family.inplace_update_support = false;  // It would change what a digest is reading.
 }
@@ -249,8 +251,9 @@ rocksdb::DBOptions database_options(rocksdb::DBOptions options, const StateMachi
   options.max_background_flushes = 1;
   options.max_bgerror_resume_count = 0;  // raftkit opens the database again instead.
   options.paranoid_checks = true;
-  options.best_efforts_recovery = false;  // It would hide lost files from the repair.
-  options.unordered_write = false;        // A parallel read would see half a command.
+  options.best_efforts_recovery = false;            // It would hide lost files from the repair.
+  options.unordered_write = false;                  // A parallel read would see half a command.
+  options.allow_concurrent_memtable_write = false;  // Only one thread writes.
   options.avoid_flush_during_recovery = options.allow_2pc = options.enable_pipelined_write = false;
   options.row_cache = nullptr;            // It can bring the keys of a deleted range back.
   options.recycle_log_file_num = 0;       // RocksDB 9.1 refuses writes without a log beside it.
@@ -396,6 +399,7 @@ Result<void> Settings::add_stored_families(const std::string& directory) {
       family.disable_auto_compactions = true;
       family.force_consistency_checks = false;
     }
+    family.memtable_factory = memtables_for(family);
     families.emplace_back(name, family);
   }
   return {};

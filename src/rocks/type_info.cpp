@@ -24,6 +24,11 @@ class EventListener : public Customizable {};
 class CompactionFilter : public Customizable {};
 class CompactionFilterFactory : public Customizable {};
 class SliceTransform : public Customizable {};
+class MemTableRep {
+ public:
+  class Iterator {};
+};
+class MemTableRepFactory : public Customizable {};
 class WriteBatch {
  public:
   class Handler {};
@@ -42,6 +47,9 @@ namespace raftkit::rocks {
                                                 &typeid(rocksdb::CompactionFilter),
                                                 &typeid(rocksdb::CompactionFilterFactory),
                                                 &typeid(rocksdb::SliceTransform),
+                                                &typeid(rocksdb::MemTableRep),
+                                                &typeid(rocksdb::MemTableRep::Iterator),
+                                                &typeid(rocksdb::MemTableRepFactory),
                                                 &typeid(rocksdb::WriteBatch::Handler),
                                                 &typeid(rocksdb::EnvWrapper)};
 

@@ -4,6 +4,7 @@
 #include "raftkit/rocksdb.hpp"
 #include "raftkit/sessions.hpp"
 
+#include "rocks/typed_rows.hpp"
 #include "typed/runner.hpp"
 
 namespace raftkit {
@@ -15,72 +16,8 @@ namespace {
 /// It has the timers and the rising number.
 constexpr const char* kTypedFamily = "raftkit.typed";
 
-/// One column family, below the writes of the command that is under way.
-class FamilyRows final : public typed::Rows {
- public:
-  /// `batch` is null outside of a command.
-  FamilyRows(rocksdb::DB& db,
-             rocksdb::ColumnFamilyHandle* family,
-             RocksDbStateMachine::Batch* batch)
-      : db_(db), family_(family), batch_(batch) {}
-
-  /// The batch's own GetFromBatchAndDB() would bypass the guards of the database.
-  [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
-    if (has_writes()) {
-      const std::unique_ptr<rocksdb::WBWIIterator> written(batch_->NewIterator(family_));
-      written->Seek(key);
-      if (written->Valid() && written->Entry().key == rocksdb::Slice(key)) {
-        const rocksdb::WriteEntry entry = written->Entry();
-        return entry.type == rocksdb::kPutRecord ? std::optional(entry.value.ToString())
-                                                 : std::nullopt;
-      }
-    }
-    std::optional<std::string> value(std::in_place);
-    if (!RocksDbStateMachine::check(db_.Get({}, family_, key, &*value))) value.reset();
-    return value;
-  }
-
-  [[nodiscard]] typed::RowList scan(const ScanRange& range) const override {
-    // Without a bound, the iterator would pass all tombstones behind the range.
-    std::string end(range.prefix.substr(0, range.prefix.find_last_not_of('\xFF') + 1));
-    if (!end.empty()) end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
-    const rocksdb::Slice bound(end);
-    rocksdb::ReadOptions options;
-    options.total_order_seek = true;
-    if (!end.empty()) options.iterate_upper_bound = &bound;
-    std::unique_ptr<rocksdb::Iterator> row(db_.NewIterator(options, family_));
-    if (has_writes()) row.reset(batch_->NewIteratorWithBase(family_, row.release()));
-    typed::RowList rows;
-    if (range.limit == 0) return rows;
-    for (row->Seek(first_of(range)); row->Valid() && row->key().starts_with(range.prefix);
-         row->Next()) {
-      rows.emplace_back(row->key().ToString(), row->value().ToString());
-      if (rows.size() == range.limit) break;
-    }
-    RocksDbStateMachine::check(row->status());
-    return rows;
-  }
-
-  void put(std::string_view key, std::string_view value) override {
-    RocksDbStateMachine::check(batch_->Put(family_, key, value));
-  }
-  void erase(std::string_view key) override {
-    RocksDbStateMachine::check(batch_->Delete(family_, key));
-  }
-
- private:
-  [[nodiscard]] bool has_writes() const {
-    return batch_ != nullptr && batch_->GetWriteBatch()->Count() > 0;
-  }
-
-  rocksdb::DB& db_;
-  rocksdb::ColumnFamilyHandle* family_;
-  RocksDbStateMachine::Batch* batch_;
-};
-
 struct Families {
-  explicit Families(const RocksDbStateMachine::Database& open,
-                    RocksDbStateMachine::Batch* batch = nullptr)
+  explicit Families(const RocksDbStateMachine::Database& open, rocksdb::WriteBatch* batch = nullptr)
       : data(*open.db, open.db->DefaultColumnFamily(), batch),
         own(*open.db, open.families.find(kTypedFamily)->second, batch) {}
 
@@ -123,7 +60,11 @@ class TypedMachine final : public RocksDbStateMachine {
 
  private:
   Bytes apply_command(const Command& command, const Database& open, Batch& batch) override {
-    Families rows(open, &batch);
+    // The writes are usually about as large as the commands, and the batch is still empty.
+    rocksdb::WriteBatch& writes = *batch.GetWriteBatch();
+    if (const std::size_t bytes = command.payload.size() + 64; writes.Data().capacity() < bytes)
+      writes = rocksdb::WriteBatch(bytes);
+    Families rows(open, &writes);
     return runner_.apply(command, {rows.data, rows.own});
   }
 

@@ -1,6 +1,8 @@
 // With any options of docs/reference/rocksdb.md, file errors and power cuts, a state machine gives
-// the answers and digests of one that has no faults, no pool and no table files.
+// the answers and digests of one that has no faults, no pool, no table files and RocksDB's skip
+// list. A typed machine with bundles gives the answers of one in memory.
 #include <cstdlib>
+#include <rocksdb/comparator.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/memtablerep.h>
 #include <rocksdb/slice_transform.h>
@@ -8,6 +10,7 @@
 #include <rocksdb/write_buffer_manager.h>
 
 #include "base/renewal.hpp"
+#include "unit/rocksdb/bundled_commands.hpp"
 #include "unit/rocksdb/failing_files.hpp"
 #include "unit/rocksdb/lone_database.hpp"
 #include "unit/rocksdb/reading_commands.hpp"
@@ -75,7 +78,6 @@ void draw_family(Dice& dice, rocksdb::ColumnFamilyOptions& family) {
 
 void draw_database(Dice& dice, RocksDbOptions& options) {
   rocksdb::Options& database = options.database;
-  database.allow_concurrent_memtable_write = false;
   if (dice.draws(2, "pool")) options.pool = RocksDbPool(16 << 20);
   if (dice.draws(3, "row-cache")) database.row_cache = rocksdb::NewLRUCache(1 << 20);
   if (dice.draws(6, "manager"))
@@ -115,20 +117,42 @@ Result<std::uint64_t> digest_of(StateMachine& machine) {
   return source.error();
 }
 
+/// raftkit gives each comparator but RocksDB's own the skip list.
+struct SameOrder final : rocksdb::Comparator {
+  [[nodiscard]] const char* Name() const override { return "SameOrder"; }
+  [[nodiscard]] int Compare(const rocksdb::Slice& one, const rocksdb::Slice& other) const override {
+    return one.compare(other);
+  }
+  void FindShortestSeparator(std::string* /*key*/, const rocksdb::Slice& /*end*/) const override {}
+  void FindShortSuccessor(std::string* /*key*/) const override {}
+};
+
+enum class Commands : std::uint8_t { bytes, bundles };
+
 /// One seed. It plays the node, which waits while the state machine lacks something.
 class Run final : base::StateCaller {
  public:
-  explicit Run(std::uint64_t seed) : dice_(seed), files_(seed), sound_files_(seed) {
-    options_.sessions = !dice_.draws(4, "no-sessions");
-    options_.database.merge_operator = std::make_shared<Concatenation>();
+  Run(std::uint64_t seed, Commands commands)
+      : dice_(seed), files_(seed), sound_files_(seed), is_typed_(commands == Commands::bundles) {
     options_.database.avoid_flush_during_shutdown = true;
-    options_.database.env = &sound_files_;
-    options_.families = {{"elements", {}}};
-    if (!dice_.draws(3, "no-filter")) options_.families[0].options.compaction_filter = &filter_;
-    reference_.emplace(StateMachineHome{root_ / "reference", true}, options_);
+    if (is_typed_) {
+      reference_ = value_of(
+          detail::open_in_memory(detail::machine_type<BundledCommands>(), {}, {}, nullptr));
+    } else {
+      options_.sessions = !dice_.draws(4, "no-sessions");
+      options_.database.merge_operator = std::make_shared<Concatenation>();
+      options_.families = {{"elements", {}}};
+      if (!dice_.draws(3, "no-filter")) options_.families[0].options.compaction_filter = &filter_;
+      RocksDbOptions plain = options_;
+      plain.database.env = &sound_files_;
+      plain.database.comparator = plain.families[0].options.comparator = &same_order_;
+      reference_ =
+          std::make_unique<ReadingCommands>(StateMachineHome{root_ / "reference", true}, plain);
+    }
     options_.database.env = &files_;
     draw_family(dice_, options_.database);
-    draw_family(dice_, options_.families[0].options);
+    for (auto& family : options_.families)
+      draw_family(dice_, family.options);
     draw_database(dice_, options_);
     is_placed_ = dice_.draws(3, "placed");
     has_errors_ = dice_.draws(2, "file-errors");
@@ -167,24 +191,40 @@ class Run final : base::StateCaller {
     base::Renewal renewal;
     *renewal.renew = [] { return Result<void>(); };  // The object has no state of its own.
     base::Renewal::current() = &renewal;
-    subject_.emplace(
-        StateMachineHome{
-            .directory = home(), .is_first_start = starts_ == 0, .is_placed = is_placed_},
-        options_);
+    const StateMachineHome place{
+        .directory = home(), .is_first_start = starts_ == 0, .is_placed = is_placed_};
+    std::shared_ptr<StateMachine> made =
+        is_typed_ ? value_of(make_state_machine<BundledCommands>({}, place, &options_))
+                  : std::make_unique<ReadingCommands>(place, options_);
+    subject_ = std::static_pointer_cast<RocksDbStateMachine>(std::move(made));
     base::Renewal::current() = nullptr;
     filter_.machine = &*subject_;
     applied_ = value_of(subject_->applied_index()).value;
     expect(applied_ >= durable_, "a power cut has lost commands that were synced");
   }
 
-  void append() {
+  Bytes draw_bundle() {
+    std::vector<BundledCommands::Change> changes(1 + dice_.below(40));
+    const bool reads = dice_.below(reads_one_in_) == 0;
+    for (BundledCommands::Change& each : changes)
+      each = {dice_.below(600),
+              dice_.below(dice_.below(2) == 0 ? 30 : 1'000),
+              reads && dice_.below(3) == 0};
+    return BundledCommands::bundle_of(changes);
+  }
+
+  Bytes draw_command() {
     constexpr std::array verbs = {
         "fill", "put", "put", "merge", "delete", "single", "clear", "drop", "set", "set"};
     // Some commands meet on a few keys.
     const std::uint64_t key = dice_.below(dice_.below(2) == 0 ? 8 : 1'000);
-    Bytes payload = Bytes::copy_of(
-        verbs.at(dice_.below(verbs.size())) + (" " + std::to_string(key) + " ") +
-        std::to_string(dice_.below(1'000)) + (dice_.below(reads_one_in_) == 0 ? " 1" : " 0"));
+    return Bytes::copy_of(verbs.at(dice_.below(verbs.size())) + (" " + std::to_string(key) + " ") +
+                          std::to_string(dice_.below(1'000)) +
+                          (dice_.below(reads_one_in_) == 0 ? " 1" : " 0"));
+  }
+
+  void append() {
+    Bytes payload = is_typed_ ? draw_bundle() : draw_command();
     const std::uint64_t index = log_.size() + 1;
     if (options_.sessions) {
       const SessionRequest request = SessionCommand{SessionId{1}, index - 1, index - 1, payload};
@@ -218,7 +258,7 @@ class Run final : base::StateCaller {
     }
     if (event == 9) restore();
     if (event == 10) compare_digests();
-    if (event == 11) read_for_long();
+    if (event == 11 && !is_typed_) read_for_long();
     if (event == 12 && has_errors_)
       files_.fail(1 + static_cast<int>(dice_.below(2)), errors.at(dice_.below(errors.size())));
   }
@@ -284,6 +324,7 @@ class Run final : base::StateCaller {
 
   void compare_digests() {
     catch_up();
+    if (is_typed_) return;  // A machine in memory has another kind of digest.
     if (const auto digest = digest_of(*subject_); has_room(digest))
       expect(*digest == value_of(digest_of(*reference_)), "the digests differ");
   }
@@ -318,6 +359,8 @@ class Run final : base::StateCaller {
   TemporaryDirectory root_;
   FailingFiles files_;
   FailingFiles sound_files_;
+  bool is_typed_;
+  SameOrder same_order_;
   DeadElements filter_;
   RocksDbOptions options_;
   bool is_placed_ = false;
@@ -329,12 +372,14 @@ class Run final : base::StateCaller {
   std::uint64_t durable_ = 0;
   int starts_ = 0;
   int waits_ = 0;
-  std::optional<ReadingCommands> reference_;
-  std::optional<ReadingCommands> subject_;
+  std::unique_ptr<StateMachine> reference_;
+  std::shared_ptr<RocksDbStateMachine> subject_;
 };
 
 /// Runs the seeds on several threads, because each of them mostly waits for RocksDB.
 void check_seeds(std::uint64_t count) {
+  const Commands commands = GENERATE(Commands::bytes, Commands::bundles);
+  CAPTURE(commands);
   const char* const given = std::getenv("RAFTKIT_SEED");  // NOLINT(concurrency-mt-unsafe)
   const std::uint64_t first = given == nullptr ? 1 : std::stoull(given);
   std::vector<std::string> failures(count);
@@ -344,7 +389,7 @@ void check_seeds(std::uint64_t count) {
   for (std::jthread& thread : threads) {
     thread = std::jthread([&] {
       for (std::uint64_t each = next++; each < count; each = next++) {
-        Run run(first + each);
+        Run run(first + each, commands);
         failures[each] = run.check();
         dropped += run.dropped();
       }
@@ -354,11 +399,11 @@ void check_seeds(std::uint64_t count) {
   for (std::uint64_t each = 0; each < count; ++each) {
     if (!failures[each].empty()) FAIL_CHECK("seed " << first + each << ": " << failures[each]);
   }
-  CHECK((count == 1 || dropped > 0));
+  CHECK((count == 1 || commands == Commands::bundles || dropped > 0));
 }
 
 TEST_CASE("Random options, file errors and power cuts change no answer", "[options]") {
-  check_seeds(48);
+  check_seeds(30);
 }
 
 TEST_CASE("Random options change no answer in 2,000 seeds", "[.many_options]") {

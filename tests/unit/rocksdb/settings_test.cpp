@@ -38,7 +38,7 @@ TEST_CASE("A flush has three eighths of the largest write buffer, within the lim
   CHECK(settings_for(options).flush_bytes == 3 << 20);
 }
 
-TEST_CASE("A filter of the memtable keeps its size, and the memtable is a skip list") {
+TEST_CASE("A filter of the memtable keeps its size, and the memtable is raftkit's tree") {
   RocksDbOptions options;
   rocksdb::Options& given = options.database;
   given.memtable_prefix_bloom_size_ratio = 0.125;
@@ -49,7 +49,7 @@ TEST_CASE("A filter of the memtable keeps its size, and the memtable is a skip l
 
   CHECK(family.memtable_prefix_bloom_size_ratio * static_cast<double>(family.write_buffer_size) ==
         Approx(3 << 20));
-  CHECK(family.memtable_factory->IsInstanceOf(rocksdb::SkipListFactory::kClassName()));
+  CHECK(family.memtable_factory->IsInstanceOf("raftkit.TreeMemtable"));
   CHECK(family.memtable_insert_with_hint_prefix_extractor == nullptr);
 }
 
