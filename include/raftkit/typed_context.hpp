@@ -128,6 +128,7 @@ class Database final : public Context {
   /// Stores `value` under `key`, without the fields that are newer than the level.
   template <class T>
   void put(std::string_view key, const T& value) {
+    static_cast<void>(&detail::kRowType<T>);
     FieldLevel fields(level());
     const std::string bytes = Codec<T>::encode(value, fields);
     write(key, bytes, fields);
@@ -138,6 +139,7 @@ class Database final : public Context {
  private:
   template <class T>
   static T value_of(std::string_view key, std::string_view bytes) {
+    static_cast<void>(&detail::kRowType<T>);
     auto value = Codec<T>::decode(bytes, UnknownFields::refuse);
     if (!value) throw_unreadable(key, detail::signature_with<T>(), value.error());
     return *std::move(value);

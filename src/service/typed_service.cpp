@@ -220,7 +220,7 @@ Result<Service> start_with_record(const MachineType& type,
   auto record = typed::record_of(type, earlier);
   if (!record) {
     return Error(Errc::invalid_option,
-                 format_text("{}. Older replicas would fail otherwise. If the data are only a "
+                 format_text("{}. Replicas would otherwise misread data. If the data are only a "
                              "trial, remove --data-dir {}. To start without this check, remove {}",
                              record.error().message(),
                              member.data_dir,

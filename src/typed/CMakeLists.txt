@@ -1,5 +1,5 @@
 raftkit_layer(typed
-  SOURCES bench.cpp channel.cpp context.cpp formats.cpp memory_machine.cpp runner.cpp timers.cpp
+  SOURCES bench.cpp channel.cpp context.cpp formats.cpp memory_machine.cpp named_types.cpp runner.cpp timers.cpp
   PUBLIC raftkit::base
   PRIVATE raftkit::sessions raftkit::wire)
 if(TARGET raftkit_msgpack)

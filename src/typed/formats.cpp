@@ -1,16 +1,15 @@
 #include "typed/formats.hpp"
 
 #include <algorithm>
-#include <map>
 #include <ranges>
 
 #include "raftkit/detail/text.hpp"
 
+#include "typed/named_types.hpp"
+
 namespace raftkit::typed {
 
 namespace {
-
-using Lines = std::map<std::string, std::string>;  // by their first word
 
 std::string line_of_state(const detail::MachineType& type, std::uint32_t level) {
   if (type.is_on_database) return "database";
@@ -117,8 +116,10 @@ Result<std::string> record_of(const detail::MachineType& type, std::string_view 
   if (version && *version <= newest) {
     if (auto fits = check_against(type, lines, *version); !fits) return std::move(fits).error();
   }
+  if (auto kept = record_named_types(type, lines); !kept) return std::move(kept).error();
   // A request that was removed stays in the record, so that its release can come back.
-  if (version != newest) lines.clear();
+  if (version != newest)
+    std::erase_if(lines, [](const auto& line) { return !line.first.contains(':'); });
   lines["version"] = std::to_string(newest);
   lines["state"] = line_of_state(type, newest);
   for (const detail::Handler& handler : type.handlers)

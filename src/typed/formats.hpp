@@ -21,8 +21,9 @@ namespace raftkit::typed {
 /// Returns the highest version that the machine, a request or a field names.
 [[nodiscard]] std::uint32_t newest_version(const detail::MachineType& type);
 
-/// Returns the record of the machine's formats. It has the version, and a line for the state and
-/// for each request. `earlier` is the record of the release before, or is empty.
+/// Returns the record of the machine's formats. It has the version, and a line for the state, for
+/// each request and for each named type. `earlier` is the record of the release before, or is
+/// empty.
 ///
 /// Errors:
 /// - invalid_option: The machine has changed or added something without a later version.

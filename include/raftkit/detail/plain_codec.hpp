@@ -4,12 +4,14 @@
 #include <array>
 #include <chrono>
 #include <limits>
+#include <source_location>
 #include <tuple>
 #include <variant>
 #include <vector>
 
 #include "raftkit/detail/msgpack.hpp"
 #include "raftkit/typed_codec.hpp"  // NOLINT(misc-header-include-cycle): so that it compiles alone
+#include "raftkit/typed_request.hpp"
 #include "raftkit/types.hpp"
 
 namespace raftkit::detail {
@@ -298,11 +300,17 @@ void unpack(Unpacker& in, T& value, UnknownFields unknown) {
 
 // --- describing
 
-/// The layout of a type at one level, without any name. A release that changes it has forgotten a
-/// version.
+/// The compiler's texts that name a struct and its fields, or an enum and its first values.
+struct Names {
+  const char* of_type = "";
+  const char* of_parts = "";
+};
+
+/// The layout of a type at one level. A release that changes it has forgotten a version.
 struct Layout {
   FieldLevel level;
-  std::string text = {};
+  std::string text = {};  ///< It has no names.
+  std::vector<Names> names = {};
   std::vector<const void*> open = {};  ///< The structs that are being described.
 };
 
@@ -323,6 +331,42 @@ void describe_all(Layout& out, char begin, char end) {
   out.text += end;
 }
 
+template <auto... Parts>
+constexpr const char* signature_with_parts() {
+  return std::source_location::current().function_name();
+}
+
+/// It never holds a value. Only the addresses of the fields are used.
+template <class T>
+union Unmade {
+  constexpr Unmade() : none() {}
+  constexpr ~Unmade() {}  // NOLINT(*-member-functions,modernize-use-equals-default)
+
+  char none;
+  T value;
+};
+template <class T>
+inline constexpr Unmade<T> kUnmade;
+
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wc++26-extensions"
+template <class T, std::size_t At>
+consteval const auto* address_of_field() {
+  const auto& [... fields] = kUnmade<T>.value;
+  return std::addressof(fields...[At]);
+}
+#pragma GCC diagnostic pop
+
+template <class T, std::size_t... All>
+void add_names(Layout& out, std::index_sequence<All...> /*parts*/) {
+  if constexpr (std::is_enum_v<T>) {
+    out.names.push_back({signature_with<T>(), signature_with_parts<static_cast<T>(All)...>()});
+  } else if constexpr (ShapeOf<T>::kValue == Shape::record) {
+    out.names.push_back(
+        {signature_with<T>(), signature_with_parts<detail::address_of_field<T, All>()...>()});
+  }
+}
+
 template <class T>
 void describe_record(Layout& out) {
   for (const void* outer : out.open) {
@@ -330,8 +374,10 @@ void describe_record(Layout& out) {
   }
   out.open.push_back(&kTagOf<T>);
   T sample{};
-  detail::with_fields(
-      sample, [&]<class... Fields>(Fields&...) { detail::describe_all<Fields...>(out, '{', '}'); });
+  detail::with_fields(sample, [&]<class... Fields>(Fields&...) {
+    detail::add_names<T>(out, std::index_sequence_for<Fields...>());
+    detail::describe_all<Fields...>(out, '{', '}');
+  });
   out.open.pop_back();
 }
 
@@ -351,6 +397,9 @@ void describe(Layout& out) {
   } else if constexpr (shape == Shape::number) {
     using Number = decltype(detail::number_of(T{}));
     out.text += (std::is_signed_v<Number> ? "i" : "u") + std::to_string(sizeof(Number));
+    // Only an enum with a fixed type can have a constant that is none of its values.
+    if constexpr (std::is_enum_v<T> && requires { T{std::underlying_type_t<T>()}; })
+      detail::add_names<T>(out, std::make_index_sequence<64>());
     if constexpr (requires { typename T::period; })
       out.text += '*' + std::to_string(T::period::num) + '/' + std::to_string(T::period::den);
   } else if constexpr (shape == Shape::map) {
@@ -363,6 +412,24 @@ void describe(Layout& out) {
     out.text += "??b?rs"[std::to_underlying(shape)];
   }
 }
+
+/// A type that the program stores in a Database. It is listed while it exists.
+class RowType {
+ public:
+  RowType(const char* name, void (*describer)(Layout&));
+  RowType(const RowType&) = delete;
+  RowType(RowType&&) = delete;
+  RowType& operator=(const RowType&) = delete;
+  RowType& operator=(RowType&&) = delete;
+  ~RowType();
+
+  const char* signature;
+  void (*describe)(Layout&);
+};
+
+/// To mention it lists the type before main(), so that the start can compare its layout.
+template <class T>
+inline const RowType kRowType(signature_with<T>(), describe<T>);
 
 }  // namespace raftkit::detail
 

@@ -186,6 +186,82 @@ TEST_CASE("A release that has forgotten a version is noticed") {
   CHECK(objection_to<InMemory<0>, InMemory<1>, InMemory<0>>().empty());
 }
 
+/// The releases of one program, in which a type has one name.
+template <int Number>
+struct Shipped {
+  struct Transfer {
+    std::string from, to;
+  };
+  enum class State : std::uint8_t { open, paid };
+  struct Row {
+    std::string owner;
+  };
+};
+template <>
+struct Shipped<1> {
+  struct Transfer {
+    std::string to, from;
+  };
+  enum class State : std::uint8_t { open, late, paid };
+  struct Row {
+    std::string email, owner;
+  };
+};
+template <>
+struct Shipped<2> {
+  struct Transfer {
+    std::string payer, to;
+  };
+  enum class State : std::uint8_t { open, paid, late };
+  struct Row {
+    std::string owner;
+    Since<1, std::string> email;
+  };
+};
+
+template <int Number>
+std::string record_in(const detail::MachineType& type, std::string earlier = "") {
+  const std::string own = "Shipped<" + std::to_string(Number) + ">";
+  const auto rename = [](std::string text, const std::string& from, const std::string& to) {
+    for (std::size_t at = 0; (at = text.find(from, at)) != std::string::npos; at += to.size())
+      text.replace(at, from.size(), to);
+    return text;
+  };
+  const auto record = typed::record_of(type, rename(std::move(earlier), "Any<>", own));
+  return record ? rename(*record, own, "Any<>") : "refused: " + message_of(record);
+}
+
+TEST_CASE("A field or an enumerator may be renamed or follow the others, but must not move") {
+  const auto after_first = [](const auto& first, const auto& second, auto record) {
+    using First = Release<Other<1, int, std::decay_t<decltype(first)>>>;
+    using Second = Release<Other<1, int, std::decay_t<decltype(second)>>>;
+    return record(detail::machine_type<Second>(), record_in<0>(detail::machine_type<First>()));
+  };
+  CHECK_THAT(after_first(Shipped<0>::Transfer(), Shipped<1>::Transfer(), record_in<1>),
+             Contains("refused: `from` has moved") && Contains("order was from,to."));
+  CHECK_THAT(after_first(Shipped<0>::State(), Shipped<1>::State(), record_in<1>),
+             Contains("refused: `paid` has moved"));
+  CHECK_THAT(after_first(Shipped<0>::Transfer(), Shipped<2>::Transfer(), record_in<2>),
+             Contains("::Transfer payer,to\n"));
+  CHECK_THAT(after_first(Shipped<0>::State(), Shipped<2>::State(), record_in<2>),
+             Contains("::State open,paid,late\n"));
+}
+
+TEST_CASE("A row may gain a field of a later version, and nothing else") {
+  const auto record_with = []<int Number>(Shipped<Number> /*release*/, const std::string& earlier) {
+    using Row = Shipped<Number>::Row;
+    const detail::RowType listed(detail::signature_with<Row>(), detail::describe<Row>);
+    return record_in<Number>(detail::machine_type<OnDatabase<1>>(), earlier);
+  };
+  const std::string first = record_with(Shipped<0>(), "");
+  CHECK_THAT(first, Contains("row:raftkit::test::shop::Hold<1> 1 {"));  // which db.put() has listed
+
+  CHECK_THAT(record_with(Shipped<1>(), first), Contains("::Row has other fields"));
+  const std::string upgraded = record_with(Shipped<2>(), first);
+  CHECK_THAT(upgraded, Contains("::Row 1 {s(s)}\n"));
+  CHECK(record_with(Shipped<0>(), upgraded) == first);
+}
+
 template <class One, class Two>
 bool are_alike() {
   detail::Layout one{FieldLevel()};
