@@ -2,9 +2,11 @@
 // compiles with raftkit 0.8.0, and then has only --interface=bytes. Each line of the input gets a
 // line with the numbers of answers and errors, the groups that this host leads, and the latencies:
 //
-//   KIND CALLERS BYTES   keeps so many calls under way: put, add, get, timer or watch
-//   halt                 waits until they have ended
-//   look                 does nothing else
+//   KIND CALLERS BYTES CALLS   makes so many calls of the kind put, add, get, timer or watch
+//   wait                       waits until they have ended
+//   halt                       begins no further one, and waits
+//   look                       does nothing else
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cmath>
@@ -50,12 +52,13 @@ struct OnBytes final : RocksDbStateMachine {
   }
 };
 
-Call calls_on_bytes(const Service& host) {
-  return [&host](Kind kind, const std::string& key, std::string_view value, Done done) {
-    const Replica replica = host.replica(*host.group_of(key));
+Call calls_on_bytes(const Service& host, const PlacementOptions& placement) {
+  return [&host, placement](Kind kind, const std::string& key, std::string_view value, Done done) {
+    const std::uint64_t group = std::hash<std::string>()(key) % placement.groups;
+    const Replica replica = host.replica(GroupId{placement.first_group.value + group});
     const auto tell = [done = std::move(done)](const auto& result) { done(result.has_value()); };
     if (kind == Kind::get) return replica.query(Bytes::copy_of(key), {}, tell);
-    replica.propose(Bytes::copy_of((std::to_underlying(kind) + key).append(value)), {}, tell);
+    replica.propose(Bytes::copy_of((static_cast<char>(kind) + key).append(value)), {}, tell);
   };
 }
 
@@ -113,16 +116,16 @@ class Callers {
     std::ranges::generate(noise_, [] { return static_cast<char>(draw()); });
   }
 
-  void start(Kind kind, int count, std::size_t bytes) {
+  void start(Kind kind, int count, std::size_t bytes, std::int64_t calls) {
     kind_ = kind;
     value_bytes_ = bytes - kKeyBytes;
-    is_halted_ = false;
+    left_ = calls;
     running_ = count;
     while (count-- > 0)
       next();
   }
-  void halt() {
-    is_halted_ = true;
+  void halt() { left_ = 0; }
+  void wait() const {
     while (running_ > 0)
       std::this_thread::sleep_for(std::chrono::milliseconds(5));
   }
@@ -140,7 +143,7 @@ class Callers {
   }
 
   void next() {
-    if (is_halted_) return static_cast<void>(--running_);
+    if (left_-- <= 0) return static_cast<void>(--running_);
     const auto began = std::chrono::steady_clock::now();
     const std::string_view value =
         std::string_view(noise_).substr(draw() % (noise_.size() - value_bytes_), value_bytes_);
@@ -159,7 +162,7 @@ class Callers {
   std::string noise_ = std::string(std::size_t{8} << 20, '\0');  // RocksDB cannot compress it.
   std::atomic<Kind> kind_ = Kind::put;
   std::atomic<std::size_t> value_bytes_ = 0;
-  std::atomic<bool> is_halted_ = false;
+  std::atomic<std::int64_t> left_ = 0;
   std::atomic<int> running_ = 0;
   std::atomic<std::uint64_t> answered_ = 0;
   std::atomic<std::uint64_t> failed_ = 0;
@@ -173,9 +176,11 @@ class Callers {
     std::string word;
     int count = 0;
     std::size_t bytes = 0;
-    std::istringstream(line) >> word >> count >> bytes;
+    std::int64_t calls = 0;
+    std::istringstream(line) >> word >> count >> bytes >> calls;
     if (word == "halt") callers.halt();
-    if (bytes > kKeyBytes) callers.start(static_cast<Kind>(word.front()), count, bytes);
+    if (word == "halt" || word == "wait") callers.wait();
+    if (bytes > kKeyBytes) callers.start(static_cast<Kind>(word.front()), count, bytes, calls);
     const auto leads = [](const NodeStatus& each) {
       return each.role == Role::leader && each.group != kHostListGroup;
     };
@@ -212,7 +217,7 @@ int run(int argc, char** argv) {
 #endif
   options.state_machine = [](GroupId, const auto& home) { return std::make_unique<OnBytes>(home); };
   const auto host = Service::start(options).value();
-  serve(calls_on_bytes(host), &host);
+  serve(calls_on_bytes(host, *options.placement), &host);
 }
 
 }  // namespace
