@@ -29,6 +29,14 @@ std::uint32_t size_of(std::size_t size) {
   return static_cast<std::uint32_t>(size);
 }
 
+/// The fields that follow a long text would otherwise copy it once more.
+void append_text(std::string& bytes, std::string_view text) {
+  constexpr std::size_t spare_bytes = 32;
+  if (bytes.capacity() - bytes.size() < text.size())
+    bytes.reserve(bytes.size() + text.size() + spare_bytes);
+  bytes.append(text);
+}
+
 }  // namespace
 
 // --- writing
@@ -59,12 +67,12 @@ void Packer::real(double value) {
 
 void Packer::text(std::string_view value) {
   pack_into(bytes, [&](auto out) { out.pack_str(size_of(value.size())); });
-  bytes.append(value);
+  append_text(bytes, value);
 }
 
 void Packer::binary(std::string_view value) {
   pack_into(bytes, [&](auto out) { out.pack_bin(size_of(value.size())); });
-  bytes.append(value);
+  append_text(bytes, value);
 }
 
 void Packer::array(std::size_t size) {
