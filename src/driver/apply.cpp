@@ -84,12 +84,21 @@ bool Driver::can_follow(const Membership& members) {
   return fits.has_value();
 }
 
-bool Driver::may_delay_apply() const {
+ApplyDelay Driver::apply_delay(bool is_watched) const {
   // A follower drops appends while it holds too much that is not applied.
   const std::size_t most_bytes =
       std::min(std::size_t{64} << 10, options_.raft.max_uncommitted_bytes / 4);
-  return outgoing_.are_writes_frequent() && soft_state().role == Role::follower && !has_callers() &&
-         !refusal() && !is_short_of_memory_ && newly_dispatched_bytes_ < most_bytes;
+  if (refusal() || is_short_of_memory_ || newly_dispatched_bytes_ >= most_bytes)
+    return ApplyDelay::none;
+  // The others must not take the delay for a state machine that falls behind.
+  constexpr std::uint32_t many_ticks = 5;
+  if (!is_watched && options_.raft.election_timeout_ticks >= many_ticks) {
+    const bool is_awaited = has_other_callers() || proposals_.awaits_apply_of(dispatched_.last);
+    return is_awaited ? ApplyDelay::none : ApplyDelay::until_tick;
+  }
+  return outgoing_.are_writes_frequent() && soft_state().role == Role::follower && !has_callers()
+             ? ApplyDelay::few_milliseconds
+             : ApplyDelay::none;
 }
 
 bool Driver::survives(const Result<void>& outcome) {

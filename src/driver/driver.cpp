@@ -627,10 +627,10 @@ void Driver::on_committed(NodeId leader, StoreId store, EntryId entry) {
   node_.report_committed(entry);
 }
 
-bool Driver::has_callers() const {
-  return proposals_.pending() > 0 || reads_.pending() > 0 || !transfers_.empty() ||
-         !membership_requests_.is_empty() || !moves_.is_empty() || !applied_waits_.is_empty() ||
-         retention_.has_callers() || !comparisons_.is_idle();
+bool Driver::has_other_callers() const {
+  return reads_.pending() > 0 || !transfers_.empty() || !membership_requests_.is_empty() ||
+         !moves_.is_empty() || !applied_waits_.is_empty() || retention_.has_callers() ||
+         !comparisons_.is_idle();
 }
 
 bool Driver::is_idle() const {

@@ -171,10 +171,12 @@ class Driver final : public DriverState,
   /// Returns whether no caller, write, snapshot or timer of this node is pending. Such a node needs
   /// ticks only for heartbeats and elections.
   [[nodiscard]] bool is_idle() const;
-  [[nodiscard]] bool has_callers() const;
+  [[nodiscard]] bool has_callers() const { return proposals_.pending() > 0 || has_other_callers(); }
+  /// Leaves the proposals out.
+  [[nodiscard]] bool has_other_callers() const;
   [[nodiscard]] bool holds_messages() const { return !outgoing_.is_empty(); }
-  /// Returns whether committed entries may wait a few milliseconds for more to be applied with.
-  [[nodiscard]] bool may_delay_apply() const;
+  /// `is_watched` says that somebody may notice a command without asking this driver.
+  [[nodiscard]] ApplyDelay apply_delay(bool is_watched) const;
   /// `leader` says that `entry`, which is of its own term, is committed. It expects no reply.
   void on_committed(NodeId leader, StoreId store, EntryId entry);
   /// The node gets no ticks for a while.

@@ -30,6 +30,10 @@ struct ApplyBatch {
   std::vector<std::uint32_t> checksums = {};  ///< filled by the port: the CRC-32C of each result
 };
 
+/// For how long committed commands may wait for more, so that one call of the state machine takes
+/// them all. docs/decisions/0070-applying-when-needed.md has the reasons.
+enum class ApplyDelay : std::uint8_t { none, few_milliseconds, until_tick };
+
 /// What a group has for itself: its state machine, its snapshots, and those who watch it. The rules
 /// are those of Ports.
 class GroupPorts : public base::Interface {

@@ -115,6 +115,10 @@ class Proposals {
   [[nodiscard]] bool awaits_result_up_to(Index last) const {
     return !placed_.empty() && placed_.begin()->first <= last;
   }
+  /// A leader takes no proposal, here or forwarded, before it has applied an entry of its term.
+  [[nodiscard]] bool awaits_apply_of(EntryId last) const {
+    return awaits_result_up_to(last.index) || last.term != applied_term_;
+  }
   /// Returns the memory of the pending proposals, and of the entries that they have yet to become.
   /// Without the latter, a burst that was admitted would double its size when it is appended.
   [[nodiscard]] std::size_t held_bytes() const { return 2 * pending_bytes_ - placed_bytes_; }

@@ -116,37 +116,58 @@ Result<void> ApplyPool::started() const {
 void ApplyPool::add(Lane& lane, Job job) {
   const std::lock_guard lock(mutex_);
   if (lane.is_closed_) return;
-  has_other_jobs_ = has_other_jobs_ || !std::holds_alternative<driver::ApplyBatch>(job);
   lane.jobs_.push_back(std::move(job));
-  if (lane.state_ != Lane::State::idle) return;
+  if (lane.state_ == Lane::State::idle || lane.state_ == Lane::State::held) make_ready(lane);
+}
+
+void ApplyPool::make_ready(Lane& lane) {
   lane.state_ = Lane::State::ready;
   ready_.push_back(&lane);
+}
+
+void ApplyPool::hold(Lane& lane, driver::ApplyBatch batch) {
+  const std::lock_guard lock(mutex_);
+  if (lane.is_closed_) return;
+  lane.jobs_.emplace_back(std::move(batch));
+  if (lane.state_ != Lane::State::idle) return;
+  lane.state_ = Lane::State::held;
+  lane.delay_ = driver::ApplyDelay::until_tick;
+  if (!std::exchange(lane.is_listed_, true)) held_.push_back(&lane);
+}
+
+void ApplyPool::hurry(Lane& lane, driver::ApplyDelay delay) {
+  const std::lock_guard lock(mutex_);
+  if (lane.state_ != Lane::State::held) return;
+  lane.delay_ = std::min(lane.delay_, delay);
+  if (delay == driver::ApplyDelay::none) make_ready(lane);
+  if (delay == driver::ApplyDelay::few_milliseconds) has_short_delays_ = true;
+}
+
+void ApplyPool::release(driver::ApplyDelay delay) {
+  const std::lock_guard lock(mutex_);
+  if (!std::exchange(has_short_delays_, false) && delay != driver::ApplyDelay::until_tick) return;
+  std::erase_if(held_, [&](Lane* lane) {
+    if (lane->state_ == Lane::State::held && lane->delay_ <= delay) make_ready(*lane);
+    lane->is_listed_ = lane->state_ == Lane::State::held;
+    return !lane->is_listed_;
+  });
 }
 
 /// One thread usually keeps up. If it does not, lanes are still waiting at the next call.
 bool ApplyPool::wake() {
   Thread* thread = nullptr;
-  bool could_use_more = false;
+  bool is_due_again = false;
   {
     const std::lock_guard lock(mutex_);
-    has_other_jobs_ = false;
-    if (ready_.empty() || idle_threads_.empty() || !may_run_more()) return false;
+    if (ready_.empty() || idle_threads_.empty() || !may_run_more()) return has_short_delays_;
     if (is_waking_) return true;
     is_waking_ = true;
     thread = threads_[idle_threads_.back()].get();
     idle_threads_.pop_back();
-    could_use_more = ready_.size() > 1 && !idle_threads_.empty();
+    is_due_again = has_short_delays_ || (ready_.size() > 1 && !idle_threads_.empty());
   }
   thread->add({});
-  return could_use_more;
-}
-
-bool ApplyPool::wake_unless_only_commands() {
-  {
-    const std::lock_guard lock(mutex_);
-    if (!has_other_jobs_) return !ready_.empty();
-  }
-  return wake();
+  return is_due_again;
 }
 
 void ApplyPool::run_here(Lane& lane, Job job) {
@@ -307,7 +328,8 @@ void ApplyPool::close(Lane& lane) {
   std::unique_lock lock(mutex_);
   const bool was_closed = std::exchange(lane.is_closed_, true);
   dropped = std::exchange(lane.jobs_, {});
-  if (lane.state_ == Lane::State::ready) {
+  if (std::exchange(lane.is_listed_, false)) std::erase(held_, &lane);
+  if (lane.state_ == Lane::State::ready || lane.state_ == Lane::State::held) {
     std::erase(ready_, &lane);
     std::erase(waiting_restores_, &lane);
     lane.state_ = Lane::State::idle;

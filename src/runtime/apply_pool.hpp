@@ -52,7 +52,7 @@ class ApplyPool {
 
    private:
     friend class ApplyPool;
-    enum class State : std::uint8_t { idle, ready, running };
+    enum class State : std::uint8_t { idle, held, ready, running };
 
     static constexpr std::size_t kFewestCommands = 64;
 
@@ -65,7 +65,9 @@ class ApplyPool {
     std::size_t commands_ = 0;  // of its present turn
     std::size_t most_commands_ = kFewestCommands;
     State state_ = State::idle;
-    std::uint32_t ticks_ = 0;  // for which it has been running
+    driver::ApplyDelay delay_ = {};  // while it is held
+    bool is_listed_ = false;         // in held_
+    std::uint32_t ticks_ = 0;        // for which it has been running
     bool is_restoring_ = false;
     bool is_overdue_ = false;
     bool is_closed_ = false;
@@ -85,12 +87,17 @@ class ApplyPool {
 
   /// Queues a job, which may wait for wake(). A closed lane drops it.
   void add(Lane& lane, Job job);
+  /// Queues commands that wait for the lane's next add(), for hurry() or for release(), unless the
+  /// lane has work already.
+  void hold(Lane& lane, driver::ApplyBatch batch);
+  /// Lets the commands that the lane holds wait at most so long.
+  void hurry(Lane& lane, driver::ApplyDelay delay);
+  /// Ends the waits that are at most so long.
+  void release(driver::ApplyDelay delay);
   /// Wakes one thread if a lane is waiting for one. Returns true if further lanes and threads are
-  /// waiting: call it again soon, in case that thread blocks.
+  /// waiting, in case that thread blocks, or if commands wait for a few milliseconds. Then call
+  /// release() and this again soon.
   bool wake();
-  /// Like wake(), but if only commands have been queued since, it leaves them waiting and returns
-  /// whether there are any.
-  bool wake_unless_only_commands();
   /// Lanes become overdue after `overdue_ticks` calls. wake() must follow.
   void tick(std::uint32_t overdue_ticks);
   /// Runs `job` on the caller's thread if the lane has nothing else to do, and otherwise queues it.
@@ -122,6 +129,7 @@ class ApplyPool {
   static constexpr std::size_t kMostSpareThreads = 16;
   static constexpr std::size_t kMostWriters = 4;  // for the jobs of lanes
 
+  void make_ready(Lane& lane);
   void add_thread();
   void add_writer();
   void add_write(Write write);
@@ -144,6 +152,7 @@ class ApplyPool {
   std::size_t max_restores_;
   std::mutex mutex_;  // guards the lanes and what follows, up to the workers
   std::condition_variable lane_rests_;
+  std::vector<Lane*> held_;  // and some that have been
   std::deque<Lane*> ready_;
   std::deque<Lane*> waiting_restores_;
   std::vector<Lane*> running_;  // on the pool's threads
@@ -151,8 +160,8 @@ class ApplyPool {
   std::uint32_t overdue_ticks_ = 0;
   std::size_t restores_ = 0;
   std::vector<std::size_t> idle_threads_;
-  bool is_waking_ = false;       // a thread has been woken, and has not looked for a lane yet
-  bool has_other_jobs_ = false;  // than commands, since the last wake()
+  bool is_waking_ = false;         // a thread has been woken, and has not looked for a lane yet
+  bool has_short_delays_ = false;  // since the last release()
   std::deque<Write> waiting_writes_;
   std::vector<Lane*> writing_;
   std::vector<std::size_t> idle_writers_;

@@ -50,6 +50,9 @@ class ApplyWorker final : private ApplyPool::Lane, private base::StateCaller {
   ~ApplyWorker() override { stop(); }
 
   void apply(driver::ApplyBatch batch) { pool_.add(*this, std::move(batch)); }
+  /// These two are as in ApplyPool.
+  void hold(driver::ApplyBatch batch) { pool_.hold(*this, std::move(batch)); }
+  void hurry(driver::ApplyDelay delay) { pool_.hurry(*this, delay); }
   /// On the caller's thread, unless the worker has something to do first.
   void apply_here(driver::ApplyBatch batch);
   /// For a repair, `then` takes the outcome in place of the usual report, and returns the final

@@ -233,7 +233,7 @@ void Engine::turn_soon() {
     const auto self = weak.lock();
     if (self == nullptr) return;
     self->is_turn_timed_ = false;
-    self->hurry_apply();
+    self->apply_pool_.release(driver::ApplyDelay::few_milliseconds);
     self->turn();
   });
 }
@@ -243,9 +243,8 @@ void Engine::turn() {
   const std::size_t awake = hub_.awake_groups();
   if (hub_.turn()) schedule_turn();
   if (tracer_ != nullptr) tracer_->after_turn(awake);
-  const bool is_due =
-      std::exchange(is_apply_due_, false) || has_ticked_ || phase_ != Phase::running;
-  if (is_due ? apply_pool_.wake() : apply_pool_.wake_unless_only_commands()) turn_soon();
+  if (has_ticked_ || phase_ != Phase::running) apply_pool_.release(driver::ApplyDelay::until_tick);
+  if (apply_pool_.wake()) turn_soon();
   if (!std::exchange(has_ticked_, false) || phase_ != Phase::running) return;
   if (listener_ != nullptr) listener_->on_tick();
   arm_tick();

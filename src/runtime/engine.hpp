@@ -144,9 +144,6 @@ class Engine final : private hub::HostPorts,
   void in_strand(Job job);
   void schedule_turn();
   void turn();
-  /// Without this call, a turn leaves committed commands waiting for a few milliseconds, so that a
-  /// busy follower wakes its apply worker once for several commits.
-  void hurry_apply() { is_apply_due_ = true; }
   /// Runs `job` on the thread that reads old entries and removes files. Any thread.
   void in_background(std::function<void()> job) { background_.add(std::move(job)); }
   /// Runs `job` on the disk's thread, when all that was given to it before is done or held.
@@ -290,7 +287,6 @@ class Engine final : private hub::HostPorts,
   EventLoop::Timer alarm_timer_{loop_};
   EventLoop::Timer turn_timer_{loop_};
   bool is_turn_timed_ = false;
-  bool is_apply_due_ = false;
   bool is_turn_scheduled_ = false;
   bool has_ticked_ = false;  // the next turn arms the timer again
   Phase phase_ = Phase::running;

@@ -174,6 +174,8 @@ class Group final : private hub::ReplicaPorts,
   [[nodiscard]] SnapshotTransfers& transfers() { return transfers_; }
   [[nodiscard]] BackupTasks& backups() { return backups_; }
   [[nodiscard]] GroupWatches& watches() { return watches_; }
+  /// Lets committed commands be applied as soon as somebody may need them.
+  void review_apply_delay();
 
   // --- Only the strand makes these.
 
@@ -252,6 +254,7 @@ class Group final : private hub::ReplicaPorts,
   const std::size_t max_command_bytes_;
   const CommandVersions versions_;
   const bool applies_on_strand_;
+  bool may_hold_commands_ = false;  // in the apply pool
   const bool is_witness_;
   Phase phase_ = Phase::running;
   /// No thread is in the embedder's code any more, nor will be. Atomic for close().

@@ -46,7 +46,19 @@ void Group::drop_snapshot(EntryId last) {
 
 void Group::apply(driver::ApplyBatch batch) {
   timer_.on_dispatch(replica_->driver().leads());
-  applies_on_strand_ ? apply_.apply_here(std::move(batch)) : apply_.apply(std::move(batch));
+  if (applies_on_strand_) return apply_.apply_here(std::move(batch));
+  if (batch.commands.empty() || !batch.own.empty()) return apply_.apply(std::move(batch));
+  apply_.hold(std::move(batch));
+  may_hold_commands_ = true;
+}
+
+/// A typed machine can be seen only through queries and watches. One on bytes may act in apply().
+void Group::review_apply_delay() {
+  if (!may_hold_commands_) return;
+  const driver::ApplyDelay delay =
+      replica_->driver().apply_delay(level_of_typed() == nullptr || !watches_.is_empty());
+  may_hold_commands_ = delay != driver::ApplyDelay::none;
+  if (delay != driver::ApplyDelay::until_tick) apply_.hurry(delay);
 }
 
 void Group::on_applied(driver::ApplyBatch batch, Result<void> outcome) {
@@ -185,7 +197,7 @@ void Group::status_changed() {
 
 void Group::flushed() {
   if (tracer_ != nullptr) tracer_->on_flushed();
-  if (!replica_->driver().may_delay_apply()) engine_->hurry_apply();
+  review_apply_delay();
   status_.publish();
   timer_.review();
 }

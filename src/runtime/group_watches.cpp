@@ -82,6 +82,7 @@ void GroupWatches::park(const Bytes& question, Watcher watcher) {
   watcher.known = Bytes::copy_of(watcher.known.view());
   found->second->watchers.push_back(std::move(watcher));
   make_due(found->second);
+  group_.review_apply_delay();
   group_.engine().watch_requests(group_.id());
   maybe_ask();
 }

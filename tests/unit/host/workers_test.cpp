@@ -84,14 +84,33 @@ TEST_CASE_METHOD(Pool, "A blocked lane keeps its order and holds one thread", "[
 TEST_CASE_METHOD(Pool,
                  "Commands can wait for more, but a read behind them cannot",
                  "[host][pool]") {
-  CHECK_FALSE(pool.wake_unless_only_commands());
-  pool.add(lanes[0], driver::ApplyBatch{});
-  CHECK(pool.wake_unless_only_commands());
+  pool.hold(lanes[0], {});
+  CHECK(drains(1));
   CHECK(lanes[0].barrier.waiting() == 0);
 
-  pool.add(lanes[0], [] {});
+  add(0, [] {});
 
-  CHECK_FALSE(pool.wake_unless_only_commands());
+  lanes[0].barrier.await_waiting(1);
+}
+
+TEST_CASE_METHOD(Pool, "The commands of each lane wait for their own delay", "[host][pool]") {
+  using enum driver::ApplyDelay;
+  pool.hold(lanes[0], {});
+  pool.hold(lanes[1], {});
+  CHECK_FALSE(pool.wake());
+  pool.hurry(lanes[1], few_milliseconds);
+  CHECK(pool.wake());
+  CHECK(drains(2));
+  CHECK(lanes[1].barrier.waiting() == 0);
+
+  pool.release(few_milliseconds);
+  pool.wake();
+  lanes[1].barrier.await_waiting(1);
+  CHECK(drains(2));
+  CHECK(lanes[0].barrier.waiting() == 0);
+
+  GENERATE(true, false) ? pool.release(until_tick) : pool.hurry(lanes[0], none);
+  pool.wake();
   lanes[0].barrier.await_waiting(1);
 }
 
