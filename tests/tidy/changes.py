@@ -6,7 +6,7 @@ import subprocess
 
 RECENT_COMMITS = 60
 # The commits up to this one have changed too many files for each run to look at. All of those files were linted once.
-LAST_SWEEP = "dfd388f6"
+LAST_SWEEP = "2ad8e741"
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)
 
 
