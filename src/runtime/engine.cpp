@@ -245,6 +245,7 @@ void Engine::turn() {
   if (tracer_ != nullptr) tracer_->after_turn(awake);
   if (has_ticked_ || phase_ != Phase::running) apply_pool_.release(driver::ApplyDelay::until_tick);
   if (apply_pool_.wake()) turn_soon();
+  query_threads_.wake();
   if (!std::exchange(has_ticked_, false) || phase_ != Phase::running) return;
   if (listener_ != nullptr) listener_->on_tick();
   arm_tick();

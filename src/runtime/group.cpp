@@ -279,7 +279,8 @@ void Group::drain_workers() {
     gate_->close();
     in_strand(drain_commands);
   };
-  if (gate_ == nullptr || !engine_->query_threads().run(id_, drain_queries)) drain_commands();
+  if (gate_ == nullptr || !engine_->query_threads().add(id_, drain_queries)) drain_commands();
+  engine_->query_threads().wake();
 }
 
 void Group::finish_stop() {

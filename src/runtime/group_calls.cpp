@@ -192,7 +192,7 @@ void Group::read_in_parallel(const std::shared_ptr<StateRead>& read) {
     const auto looked = read->carry_out(pin ? Result<void>() : pin.error(), position);
     if (!looked && looked.error() == Errc::damaged) report_damage(looked.error());
   };
-  if (!engine_->query_threads().run(id_, [gate = gate_, job] { gate->pass(job); }))
+  if (!engine_->query_threads().add(id_, [gate = gate_, job] { gate->pass(job); }))
     read->end(Errc::overloaded);
 }
 

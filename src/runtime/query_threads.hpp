@@ -38,8 +38,12 @@ class QueryThreads {
   QueryThreads(base::Scheduler* scheduler, bool is_shared)
       : scheduler_(scheduler), most_per_group_(kMostThreads - (is_shared ? 2 : 0)) {}
 
-  /// Returns false if there is no thread, and none to be had.
-  [[nodiscard]] bool run(GroupId group, std::function<void()> job);
+  /// Queues a job, which may wait for wake(). Returns false if there is no thread, and none to be
+  /// had.
+  [[nodiscard]] bool add(GroupId group, std::function<void()> job);
+  /// Wakes one thread for all jobs that were added. A wake-up costs more than most queries, so a
+  /// thread wakes the next one only if jobs still wait when it begins its own.
+  void wake();
   /// Waits for the jobs that are running, and drops the others. The strand must not run.
   void stop();
 
@@ -50,11 +54,17 @@ class QueryThreads {
     std::size_t turns = 0;  // that are running, or are in `turns_`
   };
 
+  void maybe_add_thread();
+  /// Releases the lock.
+  void wake_one(std::unique_lock<std::mutex>& lock);
   void work(base::FunctionWorker& own);
 
   base::Scheduler* scheduler_;
   const std::size_t most_per_group_;
-  std::mutex mutex_;  // guards the next four
+  bool has_new_jobs_ = false;  // since the last wake()
+  std::mutex mutex_;           // guards the rest
+  std::size_t waiting_jobs_ = 0;
+  bool is_waking_ = false;  // A thread has been woken, and has not looked for a job yet.
   std::map<GroupId, Lane> lanes_;
   std::deque<GroupId> turns_;
   std::vector<base::FunctionWorker*> idle_;

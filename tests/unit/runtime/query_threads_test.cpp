@@ -19,10 +19,11 @@ TEST_CASE("Slow queries of one group leave threads to all quick ones of the othe
     slow_ended.count_down();
   };
   for (std::ptrdiff_t each = 0; each < slow; ++each)
-    REQUIRE(threads.run(GroupId{0}, wait));
+    REQUIRE(threads.add(GroupId{0}, wait));
 
   for (std::uint64_t each = 0; each < 64; ++each)
-    REQUIRE(threads.run(GroupId{1 + each % 2}, [&] { quick_ended.count_down(); }));
+    REQUIRE(threads.add(GroupId{1 + each % 2}, [&] { quick_ended.count_down(); }));
+  threads.wake();
 
   quick_ended.wait();
   CHECK_FALSE(slow_ended.try_wait());
