@@ -73,8 +73,18 @@ class TreeCursor : public rocksdb::MemTableRep::Iterator {
 
 /// RocksDB asks for a cursor in its Arena, which is no public class, and later calls only the
 /// destructor. So the base that is destroyed last frees the memory.
-using CursorMemory =
-    std::unique_ptr<void, decltype([](void* memory) { ::operator delete(memory); })>;
+class CursorMemory {
+ public:
+  explicit CursorMemory(void* memory) : memory_(memory) {}
+  CursorMemory(const CursorMemory&) = delete;
+  CursorMemory(CursorMemory&&) = delete;
+  CursorMemory& operator=(const CursorMemory&) = delete;
+  CursorMemory& operator=(CursorMemory&&) = delete;
+  ~CursorMemory() { ::operator delete(memory_); }  // A unique_ptr would write to itself afterwards.
+
+ private:
+  void* memory_;
+};
 class SelfFreeingCursor final : CursorMemory, public TreeCursor {
  public:
   explicit SelfFreeingCursor(SharedTree& tree) : CursorMemory(this), TreeCursor(tree) {}
