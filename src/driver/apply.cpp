@@ -92,7 +92,11 @@ ApplyDelay Driver::apply_delay(bool is_watched) const {
     return ApplyDelay::none;
   // The others must not take the delay for a state machine that falls behind.
   constexpr std::uint32_t many_ticks = 5;
-  if (!is_watched && options_.raft.election_timeout_ticks >= many_ticks) {
+  // A group that was woken for a few entries sleeps again at once, if all replicas have applied
+  // them.
+  constexpr std::uint64_t few_entries = 4;
+  const bool is_busy = dispatched_.last.index > slept_at_ + few_entries;
+  if (!is_watched && is_busy && options_.raft.election_timeout_ticks >= many_ticks) {
     const bool is_awaited = has_other_callers() || proposals_.awaits_apply_of(dispatched_.last);
     return is_awaited ? ApplyDelay::none : ApplyDelay::until_tick;
   }

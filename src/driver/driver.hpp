@@ -180,7 +180,10 @@ class Driver final : public DriverState,
   /// `leader` says that `entry`, which is of its own term, is committed. It expects no reply.
   void on_committed(NodeId leader, StoreId store, EntryId entry);
   /// The node gets no ticks for a while.
-  void on_sleep() { outgoing_.on_sleep(); }
+  void on_sleep() {
+    outgoing_.on_sleep();
+    slept_at_ = dispatched_.last.index;
+  }
   /// Returns the memory of the pending proposals and of the entries.
   [[nodiscard]] std::size_t held_bytes() const {
     return node_.held_bytes() + proposals_.held_bytes();
@@ -316,7 +319,8 @@ class Driver final : public DriverState,
   std::uint64_t refuses_directory_until_ = 0;  // in ticks; so long a refusal shows as a difference
   bool is_dismissed_ = false;                  // The others have removed this member.
   bool is_capturing_ = false;
-  EntryId noticed_commit_;                  // from on_committed()
+  EntryId noticed_commit_;  // from on_committed()
+  Index slept_at_;
   std::size_t newly_dispatched_bytes_ = 0;  // since the state machine last reported
 
   Strangers strangers_;
