@@ -128,7 +128,7 @@ class Database final : public Context {
   /// Stores `value` under `key`, without the fields that are newer than the level.
   template <class T>
   void put(std::string_view key, const T& value) {
-    static_cast<void>(&detail::kRowType<T>);
+    if constexpr (std::is_default_constructible_v<T>) static_cast<void>(&detail::kRowType<T>);
     FieldLevel fields(level());
     const std::string bytes = Codec<T>::encode(value, fields);
     write(key, bytes, fields);

@@ -113,10 +113,11 @@ Result<std::string> record_of(const detail::MachineType& type, std::string_view 
   Lines lines = lines_in(earlier);
   const auto version = parse_number<std::uint32_t>(lines["version"]);
   // After a rollback, the record says nothing of this release.
-  if (version && *version <= newest) {
+  const Release release = version > newest ? Release::older : Release::same_or_later;
+  if (version && release != Release::older) {
     if (auto fits = check_against(type, lines, *version); !fits) return std::move(fits).error();
   }
-  if (auto kept = record_named_types(type, lines); !kept) return std::move(kept).error();
+  if (auto kept = record_named_types(type, lines, release); !kept) return std::move(kept).error();
   // A request that was removed stays in the record, so that its release can come back.
   if (version != newest)
     std::erase_if(lines, [](const auto& line) { return !line.first.contains(':'); });

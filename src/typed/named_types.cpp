@@ -72,13 +72,15 @@ std::string parts_in(std::string_view signature) {
   return parts.substr(0, parts.find_last_not_of(',') + 1);
 }
 
-/// Returns a name that both lists have at different places, or an empty text.
-std::string moved_name(std::string_view earlier, std::string_view now) {
+/// Returns a name that both lists have at different places, or an empty text. A struct's new field
+/// may take over a name, because the layout shows that it follows the old ones.
+std::string moved_name(std::string_view earlier, std::string_view now, bool is_enum) {
   const auto list_of = [](std::string_view parts) {
     return std::views::split(parts, ',') | std::ranges::to<std::vector<std::string>>();
   };
   const std::vector<std::string> before = list_of(earlier);
-  const std::vector<std::string> after = list_of(now);
+  std::vector<std::string> after = list_of(now);
+  if (!is_enum) after.resize(before.size());
   for (std::size_t at = 0; at < before.size(); ++at) {
     const bool stays = at < after.size() && after[at] == before[at];
     if (!stays && !before[at].empty() && std::ranges::contains(after, before[at]))
@@ -117,7 +119,7 @@ Result<void> record_row(const detail::RowType& row, std::string& line) {
 }  // namespace
 
 /// Types in anonymous namespaces can share a name, and are then left out.
-Result<void> record_named_types(const detail::MachineType& type, Lines& lines) {
+Result<void> record_named_types(const detail::MachineType& type, Lines& lines, Release release) {
   detail::Layout all{FieldLevel()};
   type.describe(all);
   for (const detail::Handler& handler : type.handlers)
@@ -134,20 +136,23 @@ Result<void> record_named_types(const detail::MachineType& type, Lines& lines) {
     row->describe(all);
   }
 
-  std::map<std::string, std::set<std::string>> orders;
+  std::map<std::string, std::set<std::pair<std::string, bool>>> orders;
   for (const detail::Names& names : all.names)
-    orders[word_for("order:", names.of_type)].insert(parts_in(names.of_parts));
+    orders[word_for("order:", names.of_type)].emplace(parts_in(names.of_parts), names.is_enum);
   for (const auto& [word, lists] : orders) {
     if (lists.size() > 1) continue;
-    if (const std::string moved = moved_name(lines[word], *lists.begin()); !moved.empty()) {
+    const auto& [parts, is_enum] = *lists.begin();
+    const std::string moved = moved_name(lines[word], parts, is_enum);
+    if (!moved.empty() && release != Release::older) {
       return Error(Errc::invalid_option,
-                   format_text("`{}` has moved in {}, whose order was {}. Stored data have only "
-                               "the places, so keep the order, and add new names at the end",
+                   format_text("`{0}` has moved in {1}, whose order was {2}. Stored data have only "
+                               "the places, so keep the order, and add new names at the end. If "
+                               "no data hold `{0}`, rename it",
                                moved,
                                word.substr(word.find(':') + 1),
                                lines[word]));
     }
-    lines[word] = *lists.begin();
+    lines[word] = parts;
   }
   return {};
 }

@@ -304,6 +304,7 @@ void unpack(Unpacker& in, T& value, UnknownFields unknown) {
 struct Names {
   const char* of_type = "";
   const char* of_parts = "";
+  bool is_enum = false;
 };
 
 /// The layout of a type at one level. A release that changes it has forgotten a version.
@@ -360,7 +361,8 @@ consteval const auto* address_of_field() {
 template <class T, std::size_t... All>
 void add_names(Layout& out, std::index_sequence<All...> /*parts*/) {
   if constexpr (std::is_enum_v<T>) {
-    out.names.push_back({signature_with<T>(), signature_with_parts<static_cast<T>(All)...>()});
+    out.names.push_back(
+        {signature_with<T>(), signature_with_parts<static_cast<T>(All)...>(), true});
   } else if constexpr (ShapeOf<T>::kValue == Shape::record) {
     out.names.push_back(
         {signature_with<T>(), signature_with_parts<detail::address_of_field<T, All>()...>()});

@@ -247,6 +247,23 @@ TEST_CASE("A field or an enumerator may be renamed or follow the others, but mus
              Contains("::State open,paid,late\n"));
 }
 
+TEST_CASE("A new field may take over a name, and a rollback may move one") {
+  using Renamed = Release<Other<1, int, Shipped<2>::Row>>;
+  using First = Release<Other<1, int, Shipped<0>::Row>>;
+  const std::string first = record_in<0>(detail::machine_type<First>());
+  const auto with_order = [](std::string record, const std::string& from, const std::string& to) {
+    return record.replace(record.find(from), from.size(), to);
+  };
+
+  const std::string upgraded =
+      record_in<2>(detail::machine_type<Renamed>(), with_order(first, "Row owner", "Row email"));
+  CHECK_THAT(upgraded, Contains("::Row owner,email\n"));
+
+  const std::string swapped = with_order(upgraded, "owner,email", "email,owner");
+  CHECK_THAT(record_in<2>(detail::machine_type<Renamed>(), swapped), Contains("has moved"));
+  CHECK(record_in<0>(detail::machine_type<First>(), swapped) == first);
+}
+
 TEST_CASE("A row may gain a field of a later version, and nothing else") {
   const auto record_with = []<int Number>(Shipped<Number> /*release*/, const std::string& earlier) {
     using Row = Shipped<Number>::Row;
