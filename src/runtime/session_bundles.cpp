@@ -12,6 +12,8 @@ namespace {
 constexpr std::size_t kLargestBundled = std::size_t{16} << 10;
 constexpr std::size_t kBundleBytes = std::size_t{256} << 10;
 constexpr std::size_t kBundleCommands = 512;
+/// So many commands are worth an entry, and need not wait for the answer to an earlier one.
+constexpr std::size_t kEnoughCommands = 8;
 /// A bundle is repeated for as long as its first command would be, so the others lose this at most.
 constexpr std::chrono::seconds kBundleSpan{1};
 
@@ -30,13 +32,26 @@ bool SessionCommands::fits_into_bundle(const Bytes& command) {
          !items.next() && items.is_whole();
 }
 
-bool SessionCommands::is_gathering() const {
+bool SessionCommands::is_gathering(Burst burst) const {
   const Request& first = waiting_.front();
   const Request& last = waiting_.back();
   return !open_->are_answered.empty() && first.may_bundle && last.may_bundle &&
-         waiting_.size() < kBundleCommands &&
+         waiting_.size() < (burst == Burst::is_over ? kEnoughCommands : kBundleCommands) &&
          waiting_.size() * last.command.size() < kBundleBytes &&
          last.give_up_at < first.give_up_at + kBundleSpan;
+}
+
+/// The callers that one answer has released would otherwise sit out a whole round trip.
+void SessionCommands::maybe_send_after_burst() {
+  if (waiting_.size() < kEnoughCommands || !waiting_.back().may_bundle ||
+      std::exchange(awaits_end_of_burst_, true))
+    return;
+  boost::asio::post(link_->strand, [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (self == nullptr) return;
+    self->awaits_end_of_burst_ = false;
+    self->send_waiting(Burst::is_over);
+  });
 }
 
 SessionCommands::Request SessionCommands::take_bundle() {

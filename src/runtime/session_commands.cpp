@@ -35,6 +35,7 @@ void SessionCommands::propose(Bytes command,
   request.may_bundle = bundling == Bundling::allowed && fits_into_bundle(request.command);
   admit(std::move(request));
   send_waiting();
+  maybe_send_after_burst();
 }
 
 void SessionCommands::admit(Request request) {
@@ -88,7 +89,7 @@ void SessionCommands::Numbers::on_answer(std::uint64_t sequence) {
     are_answered.pop_front();
 }
 
-void SessionCommands::send_waiting() {
+void SessionCommands::send_waiting(Burst burst) {
   while (!waiting_.empty()) {
     if (is_over_ || has_ended(waiting_.front().done)) {
       take_waiting().done(Errc::session_expired, {});
@@ -96,7 +97,7 @@ void SessionCommands::send_waiting() {
     }
     if (open_ == nullptr) return open();
     if (!open_->refused.empty() || !has_room(*open_, open_->next(), waiting_.front())) return;
-    if (is_gathering()) return;
+    if (is_gathering(burst)) return;
     const std::uint64_t sequence = open_->next();
     open_->are_answered.push_back(false);
     send(open_, sequence, take_bundle());

@@ -76,11 +76,14 @@ class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
                               const Request& request) const;
   void admit(Request request);
   Request take_waiting();
-  void send_waiting();
-  // session_bundles.cpp has these four.
+  /// In the middle of a burst of calls, a bundle should wait for the rest of them.
+  enum class Burst : std::uint8_t { may_go_on, is_over };
+  void send_waiting(Burst burst = Burst::may_go_on);
+  // session_bundles.cpp has these five.
   [[nodiscard]] static bool fits_into_bundle(const Bytes& command);
   /// Returns whether the waiting commands had better wait for more.
-  [[nodiscard]] bool is_gathering() const;
+  [[nodiscard]] bool is_gathering(Burst burst) const;
+  void maybe_send_after_burst();
   /// Takes the first waiting command, together with those that can share its entry.
   Request take_bundle();
   void settle_parts(std::vector<Request> parts, error_code code, ProposeResult all);
@@ -102,6 +105,7 @@ class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
   std::size_t waiting_bytes_ = 0;
   std::size_t answer_bytes_ = 0;  // what the next answer is expected to take
   bool is_opening_ = false;
+  bool awaits_end_of_burst_ = false;
   bool is_over_ = false;  // closed, or expired
 };
 
