@@ -17,7 +17,7 @@
 
 namespace raftkit {
 
-/// Whether a replica's state can be used. A replica that is not sound still votes and stores the
+/// Whether a replica's state can be used. A replica that is not healthy still votes and stores the
 /// log. It applies no commands, answers its callers with Errc::damaged, sends no snapshots, and
 /// avoids the leadership.
 enum class ReplicaHealth : std::uint8_t {
@@ -34,7 +34,8 @@ enum class ReplicaHealth : std::uint8_t {
 enum class UntilRepaired : std::uint8_t {
   /// The replica applies no commands, and answers its callers with Errc::damaged.
   stop_serving,
-  /// The replica stays sound until another member's state has arrived whole, however long there is
+  /// The replica stays healthy until another member's state has arrived whole, however long there
+  /// is
   /// no source. This is for a state machine that verifies all that it reads, and so never gives a
   /// wrong answer.
   keep_serving,

@@ -109,7 +109,7 @@ class Host {
   /// is running. A program can make the same call with `founders` at each start.
   ///
   /// Errors:
-  /// - not_found: The group is not stored here, and this host is not among the founders.
+  /// - not_found: The group is not stored here, and this host is not among the initial members.
   /// - already_exists: There is a seed or a generation, and the group is stored.
   /// - invalid_argument: The host does not own its replicas.
   /// - Those of async_start_group() and of HostParts::state_machine, which are also logged.

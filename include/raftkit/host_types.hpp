@@ -92,21 +92,22 @@ struct GroupOptions {
   /// and set `self.id` to the ID that Node::async_add_learner() gave. A stored replica needs
   /// neither. A witness needs `self.is_witness` at every start.
   NodeOptions node;
-  /// The data of a new group. Every founder needs the same data: their member IDs include its
-  /// digest, so founders with other data do not form a group. Seed::founding is not used.
+  /// The data of a new group. Every initial member needs the same data: their member IDs include
+  /// its digest, so initial members with other data do not form a group. Seed::founding is not
+  /// used.
   SeedFactory seed = {};
   /// Distinguishes groups that are founded with the same ID. To found a group again on hosts that
-  /// have erased it, give all founders a number that was not used for the group before. Their
-  /// member IDs include it. A replica that joins with `bootstrap` set needs the same number,
-  /// because it replays the log from these founders.
+  /// have erased it, give all initial members a number that was not used for the group before.
+  /// Their member IDs include it. A replica that joins with `bootstrap` set needs the same number,
+  /// because it replays the log from these initial members.
   std::uint64_t generation = 0;
   /// Makes a stored replica the only member of its group, for when most members are gone for good.
   /// Everything in its log is then committed. The group ignores its old replicas from then on, but
   /// these can still serve old data until they are erased.
   bool force_new_group = false;
   /// The Membership::level at which a new group begins, so that its first command already has it,
-  /// even while a founder is down. All founders need the same number, or they refuse each other,
-  /// and so does a replica that joins with `bootstrap` set. It must exceed neither
+  /// even while an initial member is down. All initial members need the same number, or they refuse
+  /// each other, and so does a replica that joins with `bootstrap` set. It must exceed neither
   /// CommandVersions::newest nor NodeOptions::held_level. A stored replica ignores it, and a seed
   /// has a level of its own.
   std::uint32_t level = 0;

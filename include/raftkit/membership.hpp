@@ -87,10 +87,10 @@ struct Membership {
   bool auto_leave = false;      ///< the leader ends the joint phase by itself
   std::vector<Member> members;  ///< descriptions of all of the above, ascending by id
   /// The members with which the group began. Node::create() and Host set them. The list is empty in
-  /// groups from before 0.4.0, and with launch(), whose cluster ID covers the founders.
+  /// groups from before 0.4.0, and with launch(), whose cluster ID covers the initial members.
   std::vector<NodeId> founders = {};
-  /// A digest of the IDs and roles of `founders`, by which founders with different lists refuse
-  /// each other. It is 0 if `founders` is empty.
+  /// A digest of the IDs and roles of `founders`, by which initial members with different lists
+  /// refuse each other. It is 0 if `founders` is empty.
   std::uint64_t founding_digest = 0;
   /// The newest version of the application's commands that the group may use; see CommandVersions.
   /// It rises at the entry after which all data members, learners included, allow a higher one. It

@@ -122,7 +122,7 @@ class Node {
   /// - invalid_argument: The command is empty, or CommandVersions::of has thrown.
   /// - level_too_low: The command's version is above Membership::level.
   /// - out_of_space: This node's disk is full (NodeStatus::log_full).
-  /// - damaged: This replica is not sound (NodeStatus::health).
+  /// - damaged: This replica is not healthy (NodeStatus::health).
   /// - is_witness: This node is a witness.
   /// - stopped: The node is stopping or has stopped.
   template <class CompletionToken>
@@ -166,7 +166,7 @@ class Node {
   /// - no_leader: No leader was known when NodeOptions::request_timeout ran out.
   /// - timed_out: No quorum confirmed the read in time, or this node did not catch up in time.
   /// - overloaded: NodeOptions::max_pending_reads reads are waiting.
-  /// - damaged: This replica is not sound (NodeStatus::health).
+  /// - damaged: This replica is not healthy (NodeStatus::health).
   /// - is_witness: This node is a witness.
   /// - stopped: The node is stopping or has stopped.
   template <class CompletionToken>
@@ -208,7 +208,7 @@ class Node {
   /// - overloaded: NodeOptions::max_pending_reads reads are waiting.
   /// - timed_out: The read did not begin within NodeOptions::request_timeout.
   /// - state_machine_failed: The state machine has failed, or `read` has thrown.
-  /// - damaged: This replica is not sound, or `read` has thrown StateDamaged.
+  /// - damaged: This replica is not healthy, or `read` has thrown StateDamaged.
   /// - is_witness: This node is a witness.
   /// - stopped: The node is stopping or has stopped.
   template <class Read, class CompletionToken>
@@ -224,7 +224,7 @@ class Node {
   /// - timed_out: The node has not applied `index` within `timeout`.
   /// - overloaded: NodeOptions::max_pending_reads such calls are waiting.
   /// - invalid_argument: `timeout` is negative.
-  /// - damaged: This replica is not sound (NodeStatus::health).
+  /// - damaged: This replica is not healthy (NodeStatus::health).
   /// - is_witness: This node is a witness.
   /// - stopped: The node is stopping or has stopped.
   template <class CompletionToken>
@@ -252,7 +252,7 @@ class Node {
   /// - state_machine_failed: StateMachine::capture() has thrown, or the state machine had failed.
   /// - not_caught_up: This member is joining and has no state yet.
   /// - overloaded: 16 such calls wait for the state machine.
-  /// - damaged: This replica is not sound (NodeStatus::health).
+  /// - damaged: This replica is not healthy (NodeStatus::health).
   /// - is_witness: This node is a witness.
   /// - stopped: The node is stopping or has stopped.
   /// - Those of StateMachine::capture(), such as not_supported.
@@ -297,7 +297,7 @@ class Node {
   /// - state_machine_failed: The state machine has failed or thrown. The node stops.
   /// - not_caught_up: This member is joining and has no state yet.
   /// - overloaded: 1,000 such calls are waiting.
-  /// - damaged: This replica is not sound (NodeStatus::health).
+  /// - damaged: This replica is not healthy (NodeStatus::health).
   /// - stopped: The node is stopping or has stopped.
   template <class CompletionToken>
   auto async_snapshot(CompletionToken&& token) {
@@ -335,11 +335,11 @@ class Node {
   /// itself. It has no effect on any other repair. Threads: any.
   void report_intact();
 
-  /// Replaces this replica's state with that of `source`, or of any sound member. Without `source`,
-  /// it only logs a warning if the replica is sound and the latest comparison does not dispute its
-  /// state. During a dispute, `source` is required if there is a choice, and the group needs a
-  /// leader whose log can bring the source up to date. NodeStatus::health shows the progress.
-  /// Threads: any.
+  /// Replaces this replica's state with that of `source`, or of any healthy member. Without
+  /// `source`, it only logs a warning if the replica is healthy and the latest comparison does not
+  /// dispute its state. During a dispute, `source` is required if there is a choice, and the group
+  /// needs a leader whose log can bring the source up to date. NodeStatus::health shows the
+  /// progress. Threads: any.
   void repair(std::optional<NodeId> source = {});
 
   /// Frees disk space in the background: takes a snapshot and drops the retained log, as the node
@@ -410,7 +410,8 @@ class Node {
   /// - already_exists: Another member has that peer URL.
   /// - proposal_dropped: Another change was under way, or the leader has refused a change that this
   ///   follower forwarded.
-  /// - not_caught_up: The change would remove the last sound copy of the state, or leave no quorum
+  /// - not_caught_up: The change would remove the last healthy copy of the state, or leave no
+  /// quorum
   ///   of voters that have not failed.
   /// - command_too_large: The context exceeds NodeOptions::max_command_bytes, or the membership
   ///   would exceed kMaxMembershipBytes.

@@ -232,7 +232,7 @@ struct NodeOptions {
   /// The group's first election waits until all initial data members run. Otherwise a quorum of
   /// them begins, and a late one and one that has lost its directory can begin again without the
   /// writes. launch() sets this. It has no effect once the group has begun.
-  bool await_all_founders = false;
+  bool await_initial_members = false;
 
   /// @}
 
@@ -294,7 +294,7 @@ struct FollowerProgress {
   /// The index that the member has last reported as applied; 0 before its first report.
   Index applied = {};
   /// Why the member does not work, as it has last reported. The codes are:
-  /// - damaged: Its state is not sound.
+  /// - damaged: Its state is not healthy.
   /// - out_of_space: Its disk is full.
   /// - timed_out: Its log or its state machine is stalled.
   /// - history_mismatch: It holds other entries than the leader, which ignores it.
@@ -327,7 +327,7 @@ struct NodeStatus {
   /// The log or the state machine lacks disk space, so this node takes no proposals.
   bool log_full = false;
   /// Whether the description that this member publishes at each start has been applied, and the
-  /// replica is sound. It does not say that there is a leader now.
+  /// replica is healthy. It does not say that there is a leader now.
   bool published = false;
   /// The error with which the node has stopped by itself, if it has.
   std::optional<Error> failure;
@@ -344,8 +344,8 @@ struct NodeStatus {
   bool relies_on_witness = false;
   /// The highest commit index that a leader has told this node, or its own if that is higher.
   Index leader_commit = {};
-  /// Whether the replica is sound, suspended or being repaired. Unless this is `sound`, `published`
-  /// is false, and `applied` includes skipped commands.
+  /// Whether the replica is healthy, suspended or being repaired. Unless this is `sound`,
+  /// `published` is false, and `applied` includes skipped commands.
   ReplicaHealth health = ReplicaHealth::sound;
   /// The latest comparison of digests that this node has seen since its start, or null.
   std::shared_ptr<const DigestComparison> comparison = {};

@@ -942,7 +942,7 @@ class Service : public Replica {
   /// Result<void>. It waits for no other host, and takes no CallLimits.
   ///
   /// Errors:
-  /// - not_found: The group is not stored here, and this host is not among its founders.
+  /// - not_found: The group is not stored here, and this host is not among its initial members.
   /// - already_exists: `options` has a seed or a generation, and the group is stored.
   /// - out_of_space, io_error, corrupt_data: The replica cannot read or write its data.
   /// - The error of the state machine or of its factory.

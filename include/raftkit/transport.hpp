@@ -37,7 +37,8 @@ struct Introduction {
   std::vector<std::string> peer_urls = {};
   /// Whether the connection carries groups; see GroupTransport.
   bool is_host = false;
-  /// The caller's Membership::founding_digest if it counts the callee among its founders; else 0.
+  /// The caller's Membership::founding_digest if it counts the callee among its initial members;
+  /// else 0.
   std::uint64_t founding_digest = 0;
 
   friend bool operator==(const Introduction&, const Introduction&) = default;

@@ -4,7 +4,7 @@
 
 #include "base/admin_command.hpp"
 #include "base/text/text.hpp"
-#include "placement/belonging.hpp"
+#include "placement/join_policy.hpp"
 
 namespace raftkit::assembly {
 

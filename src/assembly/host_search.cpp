@@ -107,7 +107,7 @@ Result<FoundCluster> find_cluster(const config::MemberOptions& options,
   Result<std::optional<ClusterId>> cluster = std::optional<ClusterId>();
   const auto is_open_after_asking = [&](const std::vector<std::string>& asked) {
     found = find_hosts(asked, port);
-    cluster = placement::Belonging::choose_cluster(found, own, may_found);
+    cluster = placement::JoinPolicy::choose_cluster(found, own, may_found);
     return cluster && !*cluster;
   };
   bool is_open = is_open_after_asking(urls);

@@ -6,7 +6,7 @@
 #include "raftkit/config_member.hpp"
 
 #include "assembly/start_port.hpp"
-#include "placement/site.hpp"
+#include "placement/local_host.hpp"
 
 namespace raftkit::assembly {
 

@@ -382,7 +382,7 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
     assembly::apply_group_settings(options_.member, node);
     node.max_command_bytes = options_.max_command_bytes;
     node.answer = options_.answer;
-    node.await_all_founders = true;
+    node.await_initial_members = true;
     node.self.is_witness = is_witness();
     if (is_witness()) assembly::shrink_for_witness(node);
     if (auto tuned = tune(node); !tuned) return std::move(tuned).error();

@@ -299,7 +299,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     if (setup_.contacts.empty() &&
         (is_new_ ? assembly::is_joining(options_.member) : options_.tunnel != nullptr)) {
       const auto found = assembly::find_hosts(addresses_, *port());
-      if (const auto fits = placement::Belonging::choose_cluster(found, setup_.service, false);
+      if (const auto fits = placement::JoinPolicy::choose_cluster(found, setup_.service, false);
           is_new_ && !fits)
         return fits.error();
       setup_.contacts = placement::hosts_of(identity_->cluster, found);

@@ -215,7 +215,8 @@ void Remote::send(GroupId group, std::vector<std::pair<Call, OnAnswer>> calls) {
   const auto lane = request.calls.front().kind == Call::Kind::watch ? Network::Lane::watches
                                                                     : Network::Lane::calls;
   const std::vector<NodeId> hosts = directory_.candidates();
-  const NodeId host = state_of(group).way.choose({.self = {}, .voters = hosts, .reachable = hosts});
+  const NodeId host =
+      state_of(group).chooser.choose({.self = {}, .voters = hosts, .reachable = hosts});
   directory_.send(
       host,
       std::move(request),
@@ -231,10 +232,10 @@ void Remote::send(GroupId group, std::vector<std::pair<Call, OnAnswer>> calls) {
         }
         const Answer& first = answers ? answers->answers.front() : failure;
         const bool is_unchanged = lane == Network::Lane::watches && first.error == Errc::timed_out;
-        state_of(group).way.learn(host,
-                                  {.error = first.error,
-                                   .leader = directory_.find(first.leader),
-                                   .is_final = !first.may_retry || is_unchanged});
+        state_of(group).chooser.learn(host,
+                                      {.error = first.error,
+                                       .leader = directory_.find(first.leader),
+                                       .is_final = !first.may_retry || is_unchanged});
         for (std::size_t each = 0; each < callers.size(); ++each)
           callers[each](answers ? answers->answers[each] : failure);
       });

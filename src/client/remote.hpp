@@ -5,14 +5,14 @@
 #include <memory>
 
 #include "client/directory.hpp"
-#include "placement/way.hpp"
+#include "placement/host_chooser.hpp"
 #include "runtime/session_commands.hpp"
 
 namespace raftkit::client {
 
 /// Does for a client what the router does for a host, and with the same parts: SessionCommands
-/// numbers and repeats the commands, Repetition paces the queries, and Way chooses the host. Owner:
-/// the network's thread, which must be done with it before it is destroyed.
+/// numbers and repeats the commands, Repetition paces the queries, and HostChooser chooses the
+/// host. Owner: the network's thread, which must be done with it before it is destroyed.
 class Remote {
  public:
   using Seen = detail::Completion<Result<Bytes>>;
@@ -42,7 +42,7 @@ class Remote {
   using ReadPtr = std::shared_ptr<Read>;
   using OnAnswer = std::function<void(const Answer&)>;
   struct PerGroup {
-    placement::Way way = {};
+    placement::HostChooser chooser = {};
     std::shared_ptr<runtime::SessionCommands> session = {};
     std::vector<std::pair<Call, OnAnswer>> queries = {};  // for the next request
     std::size_t answer_bytes = 0;                         // what the next answer to one may take

@@ -56,7 +56,7 @@ constexpr auto kKinds = std::to_array<Kind>({
     {"timer_overdue", warning, "", "Check that the timed command clears its deadline, and that the group's level allows the command's version."},
     {"job_overdue", warning, "", "Let while_leading return when its token asks for that. To end the call, kill the host and start it again."},
     {"replica_held", warning, "", "The host can neither erase nor start the replica meanwhile. Wait for the backup, or let the program release the replica."},
-    {"not_begun", critical, "the list of hosts has no groups yet", "Start all founders. During a restore, keep the backup until `raftkit-ctl wait` returns."},
+    {"not_begun", critical, "the list of hosts has no groups yet", "Start all initial members. During a restore, keep the backup until `raftkit-ctl wait` returns."},
     {"cordoned", warning, "the host is cordoned, so it is not replaced while it is down", "End the cordon when the list of hosts has a quorum."},
 });
 // clang-format on

@@ -17,7 +17,7 @@ Remedy Remedies::for_missing_founding(GroupId id) const {
     return command(
         "Start the hosts that have it. If the group is a new one,", "add-group", id, view_.self);
   return {
-      "Start the founders, or fix the connections to them. During a restore they need "
+      "Start the initial members, or fix the connections to them. During a restore they need "
       "--initial-backup."};
 }
 

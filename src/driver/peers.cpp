@@ -23,10 +23,11 @@ Result<void> Driver::admit(const Introduction& peer) {
   }
   if (peer.founding_digest != 0 && peer.founding_digest != membership()->founding_digest &&
       base::may_be_rival(*membership(), peer.node)) {
-    return Error(Errc::cluster_mismatch,
-                 "members " + to_string(peer.node) + " and " + to_string(options_.raft.id) +
-                     " were founded with different members or roles, and refuse each other. Give "
-                     "all founders the same bootstrap, and replace those that had a wrong one");
+    return Error(
+        Errc::cluster_mismatch,
+        "members " + to_string(peer.node) + " and " + to_string(options_.raft.id) +
+            " were founded with different members or roles, and refuse each other. Give "
+            "all initial members the same bootstrap, and replace those that had a wrong one");
   }
   // A caller that knows more of the members than this node may have joined since, or moved. It may
   // be the leader, and only the leader can bring this node up to date: let it in. One that knows

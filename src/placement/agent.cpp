@@ -26,13 +26,13 @@ void Agent::carry_out(const Order& order) {
     // Only the removal of its learner, or a cordon, cuts a move short.
     const bool is_urgent =
         order.kind == Order::Kind::remove ||
-        (order.kind == Order::Kind::lead && site_.list().is_cordoned(site_.id()));
+        (order.kind == Order::Kind::lead && local_host_.list().is_cordoned(local_host_.id()));
     if (!is_urgent || earlier->second.order.kind != Order::Kind::move) return;
     static_cast<void>(earlier->second.call->finish());
     working_.erase(earlier);
   }
   if (order.kind == Order::Kind::found) return found(order);
-  const auto group = site_.running(order.group);
+  const auto group = local_host_.running(order.group);
   if (group == nullptr) return;
   const driver::Driver& own = group->replica().driver();
   if (own.leads() && own.members_since() == order.members_since) change(*group, order);
@@ -44,35 +44,37 @@ std::function<void(error_code)> Agent::begin(const Order& order) {
   working_[order.group] = {order, call};
   return [this, call, order](error_code failed) {
     if (!call->finish()) return;
-    working_.at(order.group).ends_at = site_.now() + (failed ? 3 * site_.timeout_ticks() : 0);
+    working_.at(order.group).ends_at =
+        local_host_.now() + (failed ? 3 * local_host_.timeout_ticks() : 0);
     if (!failed) move_errors_.erase(order.group);
-    if (!failed || site_.is_stopping()) return;
+    if (!failed || local_host_.is_stopping()) return;
     if (order.kind == Order::Kind::move) move_errors_[order.group] = driver::code_of(failed);
-    site_.log().log(LogLevel::info,
-                    "placement_step_failed",
-                    "a step of the placement has failed, and is planned again",
-                    {{"group", std::to_string(order.group.value)}, {"error", failed.message()}});
+    local_host_.log().log(
+        LogLevel::info,
+        "placement_step_failed",
+        "a step of the placement has failed, and is planned again",
+        {{"group", std::to_string(order.group.value)}, {"error", failed.message()}});
   };
 }
 
 void Agent::found(const Order& order) {
-  const auto listed = site_.list().groups.find(order.group);
-  if (listed == site_.list().groups.end() || listed->second.founders.empty()) return;
+  const auto listed = local_host_.list().groups.find(order.group);
+  if (listed == local_host_.list().groups.end() || listed->second.founders.empty()) return;
   const auto done = begin(order);
   ReplicaOptions options{listed->second.founders};
   options.level = listed->second.level;
   if (listed->second.is_from_backup) {
-    if (!site_.setup().backup.contains(order.group)) return done(Errc::not_found);
-    options.seed = site_.setup().backup.at(order.group);
+    if (!local_host_.setup().backup.contains(order.group)) return done(Errc::not_found);
+    options.seed = local_host_.setup().backup.at(order.group);
   }
-  site_.order(
+  local_host_.order(
       order.group,
       {options,
-       site_.back_in_strand<Result<void>>(
+       local_host_.back_in_strand<Result<void>>(
            [this, done, group = order.group, has_seed = listed->second.is_from_backup](
                const Result<void>& started) {
-             if (!started && has_seed && !site_.is_stopping())
-               site_.log().log(
+             if (!started && has_seed && !local_host_.is_stopping())
+               local_host_.log().log(
                    LogLevel::warn,
                    "seed_failed",
                    "a group cannot start from its backup or seed, and tries again",
@@ -82,15 +84,15 @@ void Agent::found(const Order& order) {
 }
 
 void Agent::change(runtime::Group& group, const Order& order) {
-  auto done = site_.back_in_strand<error_code>(begin(order));
-  const HostList& list = site_.list();
+  auto done = local_host_.back_in_strand<error_code>(begin(order));
+  const HostList& list = local_host_.list();
   if (order.kind == Order::Kind::move && list.hosts.contains(order.to)) {
-    site_.log().log(LogLevel::info,
-                    "replica_moves",
-                    "a replica moves to another host",
-                    {{"group", std::to_string(order.group.value)},
-                     {"from", order.from == NodeId{0} ? "" : list.name_of(order.from)},
-                     {"to", list.name_of(order.to)}});
+    local_host_.log().log(LogLevel::info,
+                          "replica_moves",
+                          "a replica moves to another host",
+                          {{"group", std::to_string(order.group.value)},
+                           {"from", order.from == NodeId{0} ? "" : list.name_of(order.from)},
+                           {"to", list.name_of(order.to)}});
     return group.move_replica(
         order.from, list.hosts.at(order.to).member, std::move(done), working_.at(order.group).call);
   }
@@ -99,8 +101,9 @@ void Agent::change(runtime::Group& group, const Order& order) {
       hub::member_on(members, order.kind == Order::Kind::lead ? order.to : order.from);
   if (member == nullptr) return done(Errc::peer_not_found);
   if (order.kind == Order::Kind::lead) {
-    return group.ask([to = member->id, must = list.is_cordoned(site_.id()), done = std::move(done)](
-                         driver::Driver& own) mutable {
+    return group.ask([to = member->id,
+                      must = list.is_cordoned(local_host_.id()),
+                      done = std::move(done)](driver::Driver& own) mutable {
       must ? own.transfer_leadership(to, std::move(done))
            : own.offer_leadership(to, std::move(done));
     });
@@ -120,25 +123,26 @@ void Agent::change(runtime::Group& group, const Order& order) {
 // --- reports
 
 HostReport Agent::make_report() {
-  const hub::Catalog& catalog = site_.catalog();
-  HostReport report{site_.self(), site_.list().version};
+  const hub::Catalog& catalog = local_host_.catalog();
+  HostReport report{local_host_.self(), local_host_.list().version};
   report.stored = catalog.groups();
-  report.replicas = site_.rules().replicas;
-  if (site_.has_right_range()) report.range = site_.rules().range;
-  report.service = site_.setup().proven;
-  report.given_token = site_.setup().given_token;
-  report.origin = site_.origin();
+  report.replicas = local_host_.rules().replicas;
+  if (local_host_.has_right_range()) report.range = local_host_.rules().range;
+  report.service = local_host_.setup().proven;
+  report.given_token = local_host_.setup().given_token;
+  report.origin = local_host_.origin();
   report.disk = disk_.use_of(report.stored);
-  report.has_backup = !site_.setup().backup.empty();
-  report.has_history = !site_.list().is_begun &&
-                       std::ranges::any_of(site_.rules().first_groups, [&](const auto& each) {
+  report.has_backup = !local_host_.setup().backup.empty();
+  report.has_history = !local_host_.list().is_begun &&
+                       std::ranges::any_of(local_host_.rules().first_groups, [&](const auto& each) {
                          return catalog.member_of(each.first) || catalog.has_erased(each.first);
                        });
   // One group's bad command fails its replicas everywhere, and says nothing about their hosts.
-  report.can_take = !site_.is_stopping() && !site_.links().says_cannot_write() &&
-                    site_.failed_replicas() <= std::max<std::size_t>(1, report.stored.size() / 2);
+  report.can_take =
+      !local_host_.is_stopping() && !local_host_.links().says_cannot_write() &&
+      local_host_.failed_replicas() <= std::max<std::size_t>(1, report.stored.size() / 2);
   for (const GroupId id : report.stored) {
-    const auto group = site_.running(id);
+    const auto group = local_host_.running(id);
     if (id != kHostListGroup)
       report.max_level = std::max(report.max_level.value_or(0), max_level_of(group.get()));
     hub::HostedReplica* replica = group == nullptr ? nullptr : group->replica().hosted();
@@ -150,7 +154,7 @@ HostReport Agent::make_report() {
       report.led[id] = describe(*replica, report);
   }
   std::erase_if(working_, [this](const auto& each) {
-    return each.second.ends_at && *each.second.ends_at <= site_.now();
+    return each.second.ends_at && *each.second.ends_at <= local_host_.now();
   });
   std::erase_if(move_errors_, [&](const auto& each) { return !report.led.contains(each.first); });
   for (const auto& [group, work] : working_)
@@ -167,7 +171,7 @@ LedGroup Agent::describe(hub::HostedReplica& leader, HostReport& report) const {
     led.move_error = failed->second;
   for (const Member& member : members.members) {
     const NodeId host = member.host_id();
-    if (!site_.list().hosts.contains(host))
+    if (!local_host_.list().hosts.contains(host))
       report.unlisted[host] = {.id = host, .peer_urls = member.peer_urls};
     led.members.push_back(describe(leader, member, led.move_error != Errc{}));
   }
@@ -182,7 +186,7 @@ SeenMember Agent::describe(const hub::HostedReplica& leader,
   const driver::MemberHealth health = own.reports().health_of(member.id);
   const bool is_there = member.id == leader.member() || leader.is_available(member.id);
   const bool is_full =
-      site_.links().cannot_write(member.host_id()) || health.error == Errc::out_of_space;
+      local_host_.links().cannot_write(member.host_id()) || health.error == Errc::out_of_space;
   SeenMember seen{member.host_id(), members.is_voter(member.id), member.is_witness};
   seen.has_run = member.store != StoreId{0};
   seen.lags = !seen.has_run || !own.distances().is_near(member.id);

@@ -8,7 +8,7 @@ namespace raftkit::placement {
 /// Owner: the engine's strand.
 class Agent {
  public:
-  Agent(Site& site, const DiskWatch& disk) : site_(site), disk_(disk) {}
+  Agent(LocalHost& local_host, const DiskWatch& disk) : local_host_(local_host), disk_(disk) {}
 
   void carry_out(const Order& order);
   /// It wakes no group.
@@ -30,7 +30,7 @@ class Agent {
                                     const Member& member,
                                     bool has_failed_attempt) const;
 
-  Site& site_;
+  LocalHost& local_host_;
   const DiskWatch& disk_;
   std::map<GroupId, Work> working_;
   std::map<GroupId, Errc> move_errors_;  // as LedGroup::move_error

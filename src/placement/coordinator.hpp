@@ -1,7 +1,7 @@
 // The rounds of the host that leads the list of hosts.
 #pragma once
 
-#include "placement/site.hpp"
+#include "placement/local_host.hpp"
 
 namespace raftkit::placement {
 
@@ -10,7 +10,7 @@ namespace raftkit::placement {
 /// strand.
 class Coordinator : public std::enable_shared_from_this<Coordinator> {
  public:
-  Coordinator(Site& site, Term term) : site_(site), term_(term) {}
+  Coordinator(LocalHost& local_host, Term term) : local_host_(local_host), term_(term) {}
 
   void tick();
   [[nodiscard]] Term term() const { return term_; }
@@ -24,10 +24,10 @@ class Coordinator : public std::enable_shared_from_this<Coordinator> {
   void commit(const ListChange& change);
   void log_news(const Plan& next) const;
 
-  Site& site_;
+  LocalHost& local_host_;
   const Term term_;
   // A proposal that has timed out may still be committed, so a second one must be the same.
-  const std::uint64_t new_origin_ = site_.draw_number() | 1U;
+  const std::uint64_t new_origin_ = local_host_.draw_number() | 1U;
   Survey survey_;
   HostListPtr surveyed_;  // the list that survey_ belongs to
   Plan plan_;

@@ -41,8 +41,8 @@ class CutKeeper {
   /// A host keeps a confirmed cut for so many election timeouts after its last renewal.
   static constexpr std::uint64_t kKeptTimeouts = 12;
 
-  CutKeeper(Site& site, LocalCalls& local, StateStreams& streams)
-      : site_(site), local_(local), streams_(streams) {}
+  CutKeeper(LocalHost& local_host, LocalCalls& local, StateStreams& streams)
+      : local_host_(local_host), local_(local), streams_(streams) {}
 
   void serve();
   /// Drops the cuts whose time is up, or all if the host is stopping.
@@ -61,7 +61,7 @@ class CutKeeper {
   void confirm(Kept& kept, const std::vector<GroupId>& groups, Reply reply);
   void renew(Kept& kept) const;
 
-  Site& site_;
+  LocalHost& local_host_;
   LocalCalls& local_;
   StateStreams& streams_;
   std::map<std::uint64_t, Kept> kept_;

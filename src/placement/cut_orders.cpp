@@ -26,27 +26,28 @@ struct CutOrders::Attempt {
 
 /// This host comes last, because it answers inside the call.
 void CutOrders::order(std::set<GroupId> groups, Done done) {
-  if (site_.is_stopping()) return done(Errc::stopped);
-  std::vector<NodeId> hosts = without(site_.peers(), site_.id());
-  hosts.push_back(site_.id());
+  if (local_host_.is_stopping()) return done(Errc::stopped);
+  std::vector<NodeId> hosts = without(local_host_.peers(), local_host_.id());
+  hosts.push_back(local_host_.id());
   const auto attempt = std::make_shared<Attempt>(
-      Attempt{site_.draw_number(), std::move(groups), std::move(done), hosts, hosts.size()});
+      Attempt{local_host_.draw_number(), std::move(groups), std::move(done), hosts, hosts.size()});
   ordered_[attempt->id] = {attempt->cut, hosts};
   for (const NodeId host : hosts) {
-    site_.requests().ask(host,
-                         runtime::Topic::cut,
-                         base::encode_record(CutRequest{attempt->id}),
-                         site_.timeout_ticks(),
-                         [this, attempt](const Result<Bytes>& reply) {
-                           on_held(attempt, base::decode_record<ClusterCut>(reply));
-                         });
+    local_host_.requests().ask(host,
+                               runtime::Topic::cut,
+                               base::encode_record(CutRequest{attempt->id}),
+                               local_host_.timeout_ticks(),
+                               [this, attempt](const Result<Bytes>& reply) {
+                                 on_held(attempt, base::decode_record<ClusterCut>(reply));
+                               });
   }
 }
 
 void CutOrders::on_held(const AttemptPtr& attempt, const Result<ClusterCut>& held) {
   if (!attempt->is_holding) return;
   for (const auto& [group, part] : parts_of(held)) {
-    if (!attempt->groups.contains(group) || site_.list().history_of(group).supersedes(part.history))
+    if (!attempt->groups.contains(group) ||
+        local_host_.list().history_of(group).supersedes(part.history))
       continue;
     attempt->missing.erase(group);
     if (ClusterCut::Part& chosen = attempt->cut->parts[group]; part.term > chosen.term)
@@ -68,11 +69,11 @@ void CutOrders::confirm(const AttemptPtr& attempt) {
       tell({host}, {attempt->id, CutRequest::Step::drop});
       continue;
     }
-    site_.requests().ask(
+    local_host_.requests().ask(
         host,
         runtime::Topic::cut,
         base::encode_record(CutRequest{attempt->id, CutRequest::Step::confirm, chosen[host]}),
-        site_.ticks_in(std::chrono::hours(1)),
+        local_host_.ticks_in(std::chrono::hours(1)),
         [this, attempt](const Result<Bytes>& reply) {
           on_confirmed(attempt, base::decode_record<ClusterCut>(reply));
         });
@@ -96,23 +97,25 @@ void CutOrders::fail(Attempt& attempt, const std::string& why) {
 
 void CutOrders::tell(const std::vector<NodeId>& hosts, const CutRequest& request) {
   for (const NodeId host : hosts) {
-    site_.requests().ask(
-        host, runtime::Topic::cut, base::encode_record(request), site_.timeout_ticks(), {});
+    local_host_.requests().ask(
+        host, runtime::Topic::cut, base::encode_record(request), local_host_.timeout_ticks(), {});
   }
 }
 
 void CutOrders::keep(const ClusterCutPtr& cut, std::uint64_t timeouts) {
   for (auto& [id, ordered] : ordered_) {
-    if (ordered.cut.lock() == cut) ordered.ends_at = site_.now() + timeouts * site_.timeout_ticks();
+    if (ordered.cut.lock() == cut)
+      ordered.ends_at = local_host_.now() + timeouts * local_host_.timeout_ticks();
   }
 }
 
 void CutOrders::tick() {
-  const bool renews = site_.now() % (CutKeeper::kKeptTimeouts / 6 * site_.timeout_ticks()) == 0;
+  const bool renews =
+      local_host_.now() % (CutKeeper::kKeptTimeouts / 6 * local_host_.timeout_ticks()) == 0;
   std::erase_if(ordered_, [&](const auto& each) {
     const auto& [id, ordered] = each;
-    const bool is_over = ordered.cut.expired() || site_.is_stopping() ||
-                         (ordered.ends_at && site_.now() >= *ordered.ends_at);
+    const bool is_over = ordered.cut.expired() || local_host_.is_stopping() ||
+                         (ordered.ends_at && local_host_.now() >= *ordered.ends_at);
     if (is_over || renews)
       tell(ordered.hosts, {id, is_over ? CutRequest::Step::drop : CutRequest::Step::renew});
     return is_over;

@@ -13,7 +13,7 @@ class CutOrders {
  public:
   using Done = detail::Completion<Result<ClusterCutPtr>>;
 
-  explicit CutOrders(Site& site) : site_(site) {}
+  explicit CutOrders(LocalHost& local_host) : local_host_(local_host) {}
 
   /// Makes one attempt.
   void order(std::set<GroupId> groups, Done done);
@@ -37,7 +37,7 @@ class CutOrders {
   void fail(Attempt& attempt, const std::string& why);
   void tell(const std::vector<NodeId>& hosts, const CutRequest& request);
 
-  Site& site_;
+  LocalHost& local_host_;
   std::map<std::uint64_t, Ordered> ordered_;
 };
 

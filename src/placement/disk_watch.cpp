@@ -35,7 +35,7 @@ std::uint64_t bytes_to_keep(const DiskSpace& space,
 
 std::vector<GroupId> DiskWatch::next_groups() {
   constexpr std::size_t most_at_once = 16;
-  std::vector<GroupId> groups = site_.catalog().groups();
+  std::vector<GroupId> groups = local_host_.catalog().groups();
   std::erase_if(sizes_,
                 [&](const auto& each) { return !std::ranges::binary_search(groups, each.first); });
   std::rotate(groups.begin(), std::ranges::upper_bound(groups, last_), groups.end());
@@ -46,21 +46,21 @@ std::vector<GroupId> DiskWatch::next_groups() {
 
 /// What a replica has applied since its last snapshot may still be in memory, and a move writes it.
 void DiskWatch::tick() {
-  if (site_.now() < next_tick_ || std::exchange(is_measuring_, true)) return;
+  if (local_host_.now() < next_tick_ || std::exchange(is_measuring_, true)) return;
   const std::vector<GroupId> groups = next_groups();
   std::vector<std::uint64_t> unsaved;
   for (const GroupId id : groups) {
-    const auto group = site_.find(id);
+    const auto group = local_host_.find(id);
     unsaved.push_back(group == nullptr
                           ? 0
                           : group->replica().driver().retention().schedule().bytes_since_attempt());
   }
-  site_.with_files([this, groups, unsaved] {
+  local_host_.with_files([this, groups, unsaved] {
     const auto measured = base::no_throw(
-        Errc::io_error, [&]() -> Result<DiskSpace> { return site_.setup().measure(groups); });
-    site_.in_strand([this, groups, unsaved, measured] {
+        Errc::io_error, [&]() -> Result<DiskSpace> { return local_host_.setup().measure(groups); });
+    local_host_.in_strand([this, groups, unsaved, measured] {
       is_measuring_ = false;
-      next_tick_ = site_.now() + site_.timeout_ticks();
+      next_tick_ = local_host_.now() + local_host_.timeout_ticks();
       space_ = measured ? *measured : DiskSpace();
       for (std::size_t each = 0; each < space_.sizes.size(); ++each)
         sizes_[groups.at(each)] = space_.sizes[each] + unsaved.at(each);
@@ -74,9 +74,9 @@ DiskUse DiskWatch::use_of(const std::vector<GroupId>& stored) const {
   for (const auto& [group, bytes] : sizes_)
     measured_bytes += bytes;
   const std::uint64_t mean = measured_bytes / std::max<std::size_t>(sizes_.size(), 1);
-  const std::uint32_t limit = site_.setup().options.max_disk_use;
+  const std::uint32_t limit = local_host_.setup().options.max_disk_use;
   DiskUse use{space_.free_bytes,
-              bytes_to_keep(space_, mean * stored.size() + site_.log_bytes(), limit),
+              bytes_to_keep(space_, mean * stored.size() + local_host_.log_bytes(), limit),
               bytes_to_keep(space_, std::numeric_limits<std::uint64_t>::max(), limit)};
   use.set_aside_bytes = space_.set_aside_bytes;
   for (const GroupId group : stored)

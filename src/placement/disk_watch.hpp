@@ -7,7 +7,7 @@
 
 #include "raftkit/disk.hpp"
 
-#include "placement/site.hpp"
+#include "placement/local_host.hpp"
 
 namespace raftkit::placement {
 
@@ -23,7 +23,7 @@ namespace raftkit::placement {
 /// engine's strand.
 class DiskWatch {
  public:
-  explicit DiskWatch(Site& site) : site_(site) {}
+  explicit DiskWatch(LocalHost& local_host) : local_host_(local_host) {}
 
   void tick();
   [[nodiscard]] DiskUse use_of(const std::vector<GroupId>& stored) const;
@@ -34,7 +34,7 @@ class DiskWatch {
  private:
   [[nodiscard]] std::vector<GroupId> next_groups();
 
-  Site& site_;
+  LocalHost& local_host_;
   DiskSpace space_{.free_bytes = 0};
   std::map<GroupId, std::uint64_t> sizes_;
   GroupId last_;  // that was measured

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "placement/site.hpp"
+#include "placement/local_host.hpp"
 
 namespace raftkit::placement {
 
@@ -14,7 +14,7 @@ namespace raftkit::placement {
 /// founders have said that they are empty too. Owner: the engine's strand.
 class Founding {
  public:
-  explicit Founding(Site& site) : site_(site) {}
+  explicit Founding(LocalHost& local_host) : local_host_(local_host) {}
 
   /// Answers the other founders from now on, and starts a stored replica of the list.
   void start();
@@ -34,7 +34,7 @@ class Founding {
   void wait_for(const std::string& urls);
   void start_list();
 
-  Site& site_;
+  LocalHost& local_host_;
   std::map<NodeId, Answer> answers_;
   std::optional<std::uint64_t> tried_at_;  // the tick of the last attempt to create the list
   std::string obstacle_;

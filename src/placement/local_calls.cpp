@@ -86,13 +86,16 @@ void LocalCalls::serve() {
   using Reply = runtime::HostRequests::Reply;
   using runtime::Topic;
   for (const auto topic : {Topic::propose, Topic::query, Topic::leader}) {
-    site_.requests().serve(topic, [this, topic](NodeId from, const Bytes& request, Reply reply) {
-      const auto call = base::decode_record<GroupCall>(request);
-      call ? take(topic, from, *call, replying(std::move(reply), site_.max_message_bytes()))
-           : reply(call.error());
-    });
+    local_host_.requests().serve(
+        topic, [this, topic](NodeId from, const Bytes& request, Reply reply) {
+          const auto call = base::decode_record<GroupCall>(request);
+          call
+              ? take(
+                    topic, from, *call, replying(std::move(reply), local_host_.max_message_bytes()))
+              : reply(call.error());
+        });
   }
-  site_.requests().serve(Topic::withdrawal, [this](NodeId from, const Bytes& request, Reply) {
+  local_host_.requests().serve(Topic::withdrawal, [this](NodeId from, const Bytes& request, Reply) {
     withdraw(from, base::decode_record<Withdrawal>(request).value_or(Withdrawal()));
   });
 }
@@ -100,17 +103,17 @@ void LocalCalls::serve() {
 void LocalCalls::take(runtime::Topic topic, NodeId from, const GroupCall& call, Done done) {
   using std::chrono::milliseconds;
   if (topic == runtime::Topic::leader) return done({.leader = leader_of(call.group)});
-  const auto group = site_.running(call.group);
+  const auto group = local_host_.running(call.group);
   if (group != nullptr && call.history.supersedes(history_of(group->replica().driver())))
     return done({Errc::no_leader});
   const auto caller = std::make_shared<RemoteCaller>();
   caller->host = from;
   caller->number = call.number;
-  caller->is_congested = site_.requests().congestion_of(from);
+  caller->is_congested = local_host_.requests().congestion_of(from);
   if (*caller->is_congested) return done({Errc::overloaded});
   constexpr std::uint64_t longest_timeout = milliseconds(std::chrono::days(1)).count();
   if (call.timeout_milliseconds.value_or(longest_timeout) < longest_timeout)
-    caller->deadline = site_.clock() + milliseconds(*call.timeout_milliseconds);
+    caller->deadline = local_host_.clock() + milliseconds(*call.timeout_milliseconds);
   caller->has_left = call.timeout_milliseconds == 0U;
   remote_.push_back(caller);
   if (topic == runtime::Topic::query)
@@ -138,7 +141,7 @@ void LocalCalls::withdraw(NodeId from, Withdrawal withdrawal) {
 /// A replica that is cut off, or has missed its removal, would keep the caller waiting in vain. A
 /// leader that does not work hands over if it can, so while it leads, no replica is better.
 std::shared_ptr<runtime::Group> LocalCalls::usable(GroupId id) const {
-  auto group = site_.is_informed() ? site_.running(id) : nullptr;
+  auto group = local_host_.is_informed() ? local_host_.running(id) : nullptr;
   const hub::HostedReplica* replica = group == nullptr ? nullptr : group->replica().hosted();
   if (replica == nullptr) return nullptr;
   const driver::Driver& own = replica->driver();
@@ -149,7 +152,7 @@ std::shared_ptr<runtime::Group> LocalCalls::usable(GroupId id) const {
 }
 
 Outcome LocalCalls::refusal_of(GroupId id) const {
-  const auto group = site_.running(id);
+  const auto group = local_host_.running(id);
   const bool is_full = group != nullptr && group->replica().driver().lacks_room();
   return {.error = is_full ? Errc::out_of_space : Errc::no_leader, .leader = leader_of(id)};
 }
@@ -167,13 +170,14 @@ std::shared_ptr<LocalCalls::Held> LocalCalls::hold(runtime::Group& group, Done d
 }
 
 void LocalCalls::tick() {
-  std::erase_if(remote_, [this, now = site_.clock()](const std::weak_ptr<RemoteCaller>& each) {
-    const auto caller = each.lock();
-    if (caller == nullptr) return true;
-    if (now >= caller->deadline || !site_.requests().can_reach(caller->host))
-      caller->has_left = true;
-    return caller->has_left.load();
-  });
+  std::erase_if(remote_,
+                [this, now = local_host_.clock()](const std::weak_ptr<RemoteCaller>& each) {
+                  const auto caller = each.lock();
+                  if (caller == nullptr) return true;
+                  if (now >= caller->deadline || !local_host_.requests().can_reach(caller->host))
+                    caller->has_left = true;
+                  return caller->has_left.load();
+                });
   for (const std::weak_ptr<Held>& each : std::exchange(held_, {})) {
     const auto call = each.lock();
     const auto group = call == nullptr || !call->done ? nullptr : call->group.lock();
@@ -191,7 +195,7 @@ void LocalCalls::tick() {
 // --- calls
 
 NodeId LocalCalls::leader_of(GroupId id) const {
-  const auto group = site_.running(id);
+  const auto group = local_host_.running(id);
   if (group == nullptr) return {};
   const driver::Driver& own = group->replica().driver();
   const Member* leader = own.membership()->find(own.soft_state().leader.value_or(NodeId()));
@@ -254,14 +258,16 @@ void LocalCalls::propose(GroupId id,
 
 /// The answer waits until the driver has returned, because the caller may propose again at once.
 driver::ProposeHandler LocalCalls::answering(std::shared_ptr<Held> call) {
-  return [this, host = site_.keep_alive(), call = std::move(call)](
+  return [this, host = local_host_.keep_alive(), call = std::move(call)](
              error_code failed, driver::Proposed applied) mutable {
-    site_.in_strand([this, failed, call = std::move(call), applied = std::move(applied)]() mutable {
-      if (call->is_plain)
-        applied.result =
-            sessions::encode_answer({SessionStatus::applied, applied.index, applied.result});
-      call->done({errc_of(failed), std::move(applied.result), applied.index, leader_of(call->id)});
-    });
+    local_host_.in_strand(
+        [this, failed, call = std::move(call), applied = std::move(applied)]() mutable {
+          if (call->is_plain)
+            applied.result =
+                sessions::encode_answer({SessionStatus::applied, applied.index, applied.result});
+          call->done(
+              {errc_of(failed), std::move(applied.result), applied.index, leader_of(call->id)});
+        });
   };
 }
 
@@ -273,7 +279,7 @@ void LocalCalls::query(GroupId id,
   if (group == nullptr) return done(refusal_of(id));
   const auto call = hold(*group, std::move(done));
   const auto answer = std::make_shared<detail::Completion<Result<Bytes>>>(
-      site_.back_in_strand<Result<Bytes>>([this, id, call](const Result<Bytes>& given) {
+      local_host_.back_in_strand<Result<Bytes>>([this, id, call](const Result<Bytes>& given) {
         if (given) return call->done({{}, *given, {}, leader_of(id)});
         const Error& error = given.error();
         call->done({.error = driver::code_of(error),

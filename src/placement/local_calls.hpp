@@ -4,7 +4,7 @@
 #include <deque>
 #include <memory>
 
-#include "placement/site.hpp"
+#include "placement/local_host.hpp"
 #include "runtime/session_attempts.hpp"
 
 namespace raftkit::placement {
@@ -16,7 +16,7 @@ class LocalCalls {
  public:
   using Done = base::UniqueFunction<void(Outcome)>;
 
-  explicit LocalCalls(Site& site) : site_(site) {}
+  explicit LocalCalls(LocalHost& local_host) : local_host_(local_host) {}
 
   /// Answers the calls of other hosts from now on.
   void serve();
@@ -42,7 +42,7 @@ class LocalCalls {
   [[nodiscard]] std::shared_ptr<Held> hold(runtime::Group& group, Done done);
   [[nodiscard]] driver::ProposeHandler answering(std::shared_ptr<Held> call);
 
-  Site& site_;
+  LocalHost& local_host_;
   std::deque<std::weak_ptr<Held>> held_;  // The replicas bound their number.
   std::vector<std::weak_ptr<RemoteCaller>> remote_;
 };

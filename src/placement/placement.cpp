@@ -79,28 +79,28 @@ Placement& Placement::attach(runtime::GroupManager& host, Setup setup) {
 
 void Placement::start() {
   using Reply = runtime::HostRequests::Reply;
-  if (site_.is_finished()) return;
+  if (local_host_.is_finished()) return;
   local_.serve();
   watches_.serve();
   streams_.serve();
   kept_cuts_.serve();
-  site_.requests().serve(Topic::poll, [this](NodeId from, const Bytes& request, Reply reply) {
+  local_host_.requests().serve(Topic::poll, [this](NodeId from, const Bytes& request, Reply reply) {
     reply(on_poll(from, request));
   });
-  site_.requests().serve(Topic::forecast, [this](NodeId, const Bytes& request, Reply reply) {
+  local_host_.requests().serve(Topic::forecast, [this](NodeId, const Bytes& request, Reply reply) {
     const auto change = base::decode_record<ListChange>(request);
     if (!change || coordinator_ == nullptr) return reply(Errc::no_leader);
     const auto overview = coordinator_->forecast(*change);
     reply(overview ? Result<Bytes>(base::encode_record(*overview)) : overview.error());
   });
-  site_.requests().serve(Topic::host_list, [this](NodeId, const Bytes& request, Reply reply) {
+  local_host_.requests().serve(Topic::host_list, [this](NodeId, const Bytes& request, Reply reply) {
     const auto known = base::decode_record<EntryId>(request);
-    reply(known && *known < site_.list().version && !site_.is_impostor()
-              ? base::encode_record(site_.list())
+    reply(known && *known < local_host_.list().version && !local_host_.is_impostor()
+              ? base::encode_record(local_host_.list())
               : Bytes());
   });
-  is_new_ = site_.origin() == 0 && !site_.directory().has_replicas;
-  site_.start();
+  is_new_ = local_host_.origin() == 0 && !local_host_.directory().has_replicas;
+  local_host_.start();
   disk_.tick();
   sweeper_.tick();
   founding_.start();
@@ -109,33 +109,33 @@ void Placement::start() {
 /// An empty host first needs the list, which gives it the origin. Replicas without an origin would
 /// make a founder that has lost its directory look like the founder of a second cluster.
 bool Placement::takes_invitation(GroupId group) const {
-  return group == kHostListGroup || site_.origin() != 0 || site_.directory().has_replicas ||
-         site_.list().version != EntryId();
+  return group == kHostListGroup || local_host_.origin() != 0 ||
+         local_host_.directory().has_replicas || local_host_.list().version != EntryId();
 }
 
 /// A recovery of the list on a host without its replica founds it again from what the host knows.
 /// After a restart that is only the options, and the groups may lie on hosts that have yet to call.
 void Placement::complete(GroupId group, ReplicaOptions& start) {
-  if (group != kHostListGroup || !start.force_new_group || site_.is_finished() ||
-      site_.is_stored(group) || site_.is_impostor())
+  if (group != kHostListGroup || !start.force_new_group || local_host_.is_finished() ||
+      local_host_.is_stored(group) || local_host_.is_impostor())
     return;
-  HostList list = site_.list();
-  if (!list.is_begun && site_.origin() == 0) return;
+  HostList list = local_host_.list();
+  if (!list.is_begun && local_host_.origin() == 0) return;
   if (!std::exchange(list.is_begun, true)) {
-    for (const auto& [id, first] : site_.rules().first_groups)
+    for (const auto& [id, first] : local_host_.rules().first_groups)
       list.groups[id].stage = first.stage == Stage::removed ? first.stage : Stage::sought;
   }
-  list.apply({.described = {site_.self()}, .origin = site_.origin()});
+  list.apply({.described = {local_host_.self()}, .origin = local_host_.origin()});
   list.version = std::max(list.version, driver::kBootstrap);
   ++list.version.index;
-  start = {.founders = {{.id = site_.id(), .peer_urls = site_.self().member.peer_urls}},
+  start = {.founders = {{.id = local_host_.id(), .peer_urls = local_host_.self().member.peer_urls}},
            .seed = [seed = seed_of(list)] { return seed; },
-           .generation = site_.draw_number() | 1U};
+           .generation = local_host_.draw_number() | 1U};
 }
 
 /// The list may have learned of the restore from the other founders already.
 std::uint64_t Placement::era_of_restored(GroupId group, std::uint64_t founding_digest) const {
-  const HostList& list = site_.list();
+  const HostList& list = local_host_.list();
   if (group == kHostListGroup) return driver::era_of(list.version.term) + 1;
   const auto listed = list.groups.find(group);
   if (listed == list.groups.end() || listed->second.stage == Stage::wanted ||
@@ -148,51 +148,52 @@ std::uint64_t Placement::era_of_restored(GroupId group, std::uint64_t founding_d
 // --- keeping in touch
 
 void Placement::tick() {
-  site_.tick();
+  local_host_.tick();
   local_.tick();
   router_.tick();
   watches_.tick();
   ordered_cuts_.tick();
   kept_cuts_.tick();
   streams_.tick();
-  const auto group = site_.is_stopping() ? nullptr : site_.running(kHostListGroup);
+  const auto group = local_host_.is_stopping() ? nullptr : local_host_.running(kHostListGroup);
   if (group == nullptr || !group->replica().driver().leads()) {
     coordinator_.reset();
   } else if (const Term term = group->replica().driver().term();
              coordinator_ == nullptr || coordinator_->term() != term) {
-    coordinator_ = std::make_shared<Coordinator>(site_, term);
+    coordinator_ = std::make_shared<Coordinator>(local_host_, term);
   }
   if (coordinator_ != nullptr) coordinator_->tick();
-  if (site_.is_stopping()) return;
+  if (local_host_.is_stopping()) return;
   disk_.tick();
   sweeper_.tick();
   founding_.tick();
-  if (site_.is_finished() || site_.now() % (site_.timeout_ticks() / 2) != 0) return;
-  if (site_.is_impostor()) publish({});
+  if (local_host_.is_finished() || local_host_.now() % (local_host_.timeout_ticks() / 2) != 0)
+    return;
+  if (local_host_.is_impostor()) publish({});
   store_hold();
-  if (!polled_at_ || site_.now() > *polled_at_ + 5 * site_.timeout_ticks()) seek_list();
-  if (site_.list().is_begun && !is_enlisting_ && !site_.is_impostor()) enlist();
+  if (!polled_at_ || local_host_.now() > *polled_at_ + 5 * local_host_.timeout_ticks()) seek_list();
+  if (local_host_.list().is_begun && !is_enlisting_ && !local_host_.is_impostor()) enlist();
 }
 
 Result<Bytes> Placement::on_poll(NodeId coordinator, const Bytes& request) {
   auto poll = base::decode_record<Poll>(request);
   if (!poll) return poll.error();
   // The report tells a coordinator that a recovery has left behind about the newer list.
-  if (driver::era_of(poll->list_version.term) < driver::era_of(site_.list().version.term))
+  if (driver::era_of(poll->list_version.term) < driver::era_of(local_host_.list().version.term))
     return base::encode_record(agent_.make_report());
-  polled_at_ = site_.now();
+  polled_at_ = local_host_.now();
   polled_by_ = coordinator;
   polled_for_ = poll->list_version;
-  site_.on_polled(*poll);
-  if (site_.list().version > polled_for_) {
+  local_host_.on_polled(*poll);
+  if (local_host_.list().version > polled_for_) {
     poll->orders.clear();
     poll->overview.outdate();
   }
   for (const Order& order : poll->orders) {
-    if (!site_.is_impostor()) agent_.carry_out(order);
+    if (!local_host_.is_impostor()) agent_.carry_out(order);
   }
-  is_new_ = is_new_ && site_.is_impostor();
-  if (!site_.is_impostor()) sweeper_.on_poll(poll->overview);
+  is_new_ = is_new_ && local_host_.is_impostor();
+  if (!local_host_.is_impostor()) sweeper_.on_poll(poll->overview);
   publish(poll->overview);
   HostReport report = agent_.make_report();
   if (wanted_hold_ || is_storing_hold_) report.max_level = 0;
@@ -208,32 +209,32 @@ void Placement::seek_list() {
   if (!founding_.obstacle().empty())
     own.add({Obstacle::Kind::founders_missing, founding_.obstacle()});
   publish(own);
-  site_.read_list(Site::Freshness::local, [](bool) {});
-  site_.search();
-  std::vector<NodeId> hosts = site_.peers();
-  std::erase_if(hosts, [this](NodeId host) { return !site_.requests().can_reach(host); });
-  if (!hosts.empty()) site_.ask_for_list(hosts[++searches_ % hosts.size()]);
+  local_host_.read_list(LocalHost::Freshness::local, [](bool) {});
+  local_host_.search();
+  std::vector<NodeId> hosts = local_host_.peers();
+  std::erase_if(hosts, [this](NodeId host) { return !local_host_.requests().can_reach(host); });
+  if (!hosts.empty()) local_host_.ask_for_list(hosts[++searches_ % hosts.size()]);
 }
 
 void Placement::enlist() {
-  const auto own = site_.list().hosts.find(site_.id());
-  if (own != site_.list().hosts.end() &&
-      own->second.member.peer_urls == site_.self().member.peer_urls)
+  const auto own = local_host_.list().hosts.find(local_host_.id());
+  if (own != local_host_.list().hosts.end() &&
+      own->second.member.peer_urls == local_host_.self().member.peer_urls)
     return;
   is_enlisting_ = true;
-  ListChange news{{site_.self()}};
+  ListChange news{{local_host_.self()}};
   // It may have the ID of a retired predecessor.
-  if (is_new_ && own == site_.list().hosts.end()) news.retired[site_.id()] = false;
-  change(news, site_.back_in_strand<Result<void>>([this](const Result<void>&) {
+  if (is_new_ && own == local_host_.list().hosts.end()) news.retired[local_host_.id()] = false;
+  change(news, local_host_.back_in_strand<Result<void>>([this](const Result<void>&) {
     is_enlisting_ = false;
   }));
 }
 
 void Placement::store_hold() {
-  if (!wanted_hold_ || is_storing_hold_ || site_.is_finished()) return;
+  if (!wanted_hold_ || is_storing_hold_ || local_host_.is_finished()) return;
   is_storing_hold_ = true;
   const ListChange hold = *std::exchange(wanted_hold_, std::nullopt);
-  change(hold, site_.back_in_strand<Result<void>>([this, hold](const Result<void>& stored) {
+  change(hold, local_host_.back_in_strand<Result<void>>([this, hold](const Result<void>& stored) {
     is_storing_hold_ = false;
     if (!stored && !wanted_hold_) wanted_hold_ = hold;
   }));
@@ -242,14 +243,14 @@ void Placement::store_hold() {
 // --- calls
 
 void Placement::hold_level(std::optional<std::uint32_t> level) {
-  site_.in_strand([this, level] {
+  local_host_.in_strand([this, level] {
     wanted_hold_ = ListChange::holding(level);
     store_hold();
   });
 }
 
 void Placement::watch(runtime::WatchCall call, std::chrono::milliseconds retry_for) {
-  site_.in_strand([this, call = std::move(call), retry_for]() mutable {
+  local_host_.in_strand([this, call = std::move(call), retry_for]() mutable {
     watches_.add(std::move(call), retry_for);
   });
 }
@@ -261,67 +262,69 @@ void Placement::change(const ListChange& change, detail::Completion<Result<void>
   auto fetch_list = [this, options, change, done = std::move(done)](error_code failed,
                                                                     const ProposeResult&) mutable {
     if (failed) return done(Error(failed, "the list of hosts: " + failed.message()));
-    router_.query(kHostListGroup,
-                  {},
-                  options.retry_for,
-                  site_.back_in_strand<Result<Bytes>>([this, change, done = std::move(done)](
-                                                          const Result<Bytes>& list) mutable {
-                    site_.adopt(list);
-                    Overview last{shown_.leaders, shown_.moves, {}, shown_.with_other_groups};
-                    last.outdate();
-                    if (site_.list().version > polled_for_) publish(last);
-                    done(list ? check_effect(change, site_.list()) : Error(Errc::commit_unknown));
-                  }));
+    router_.query(
+        kHostListGroup,
+        {},
+        options.retry_for,
+        local_host_.back_in_strand<Result<Bytes>>(
+            [this, change, done = std::move(done)](const Result<Bytes>& list) mutable {
+              local_host_.adopt(list);
+              Overview last{shown_.leaders, shown_.moves, {}, shown_.with_other_groups};
+              last.outdate();
+              if (local_host_.list().version > polled_for_) publish(last);
+              done(list ? check_effect(change, local_host_.list()) : Error(Errc::commit_unknown));
+            }));
   };
   const Bytes command = base::encode_record(change);
-  auto committed = site_.back_in_strand<error_code, ProposeResult>(std::move(fetch_list));
+  auto committed = local_host_.back_in_strand<error_code, ProposeResult>(std::move(fetch_list));
   command.empty() ? committed({}, {})
                   : router_.propose(kHostListGroup, command, options, std::move(committed));
 }
 
 void Placement::forecast(const ListChange& change, detail::Completion<Result<Overview>> done) {
-  site_.in_strand([this, request = base::encode_record(change), done = std::move(done)]() mutable {
-    if (!polled_at_ || site_.is_stopping()) return done(Errc::no_leader);
-    site_.requests().ask(polled_by_,
-                         Topic::forecast,
-                         request,
-                         site_.timeout_ticks(),
-                         [done = std::move(done)](const Result<Bytes>& reply) mutable {
-                           done(base::decode_record<Overview>(reply));
-                         });
-  });
+  local_host_.in_strand(
+      [this, request = base::encode_record(change), done = std::move(done)]() mutable {
+        if (!polled_at_ || local_host_.is_stopping()) return done(Errc::no_leader);
+        local_host_.requests().ask(polled_by_,
+                                   Topic::forecast,
+                                   request,
+                                   local_host_.timeout_ticks(),
+                                   [done = std::move(done)](const Result<Bytes>& reply) mutable {
+                                     done(base::decode_record<Overview>(reply));
+                                   });
+      });
 }
 
 void Placement::cut(std::set<GroupId> groups, CutOrders::Done done) {
-  site_.in_strand([this, groups = std::move(groups), done = std::move(done)]() mutable {
+  local_host_.in_strand([this, groups = std::move(groups), done = std::move(done)]() mutable {
     ordered_cuts_.order(std::move(groups), std::move(done));
   });
 }
 
 void Placement::keep(const ClusterCutPtr& cut, std::uint64_t timeouts) {
-  site_.in_strand([this, cut, timeouts] { ordered_cuts_.keep(cut, timeouts); });
+  local_host_.in_strand([this, cut, timeouts] { ordered_cuts_.keep(cut, timeouts); });
 }
 
 /// The first piece may take long, because the state machine verifies its files for it.
 void Placement::fetch(NodeId host,
                       StateRequest request,
                       std::function<void(NodeId, Result<StatePiece>)> done) {
-  site_.in_strand([this, host, request, done = std::move(done)] {
-    if (site_.is_stopping()) return done({}, Errc::stopped);
+  local_host_.in_strand([this, host, request, done = std::move(done)] {
+    if (local_host_.is_stopping()) return done({}, Errc::stopped);
     const NodeId asked = host == NodeId{0} ? router_.pick(request.group) : host;
-    site_.requests().ask(asked,
-                         Topic::state,
-                         base::encode_record(request),
-                         site_.ticks_in(std::chrono::hours(1)),
-                         [this, asked, request, done](const Result<Bytes>& reply) {
-                           if (!reply) router_.learn(request.group, asked, {Errc::no_leader});
-                           done(asked, base::decode_record<StatePiece>(reply));
-                         });
+    local_host_.requests().ask(asked,
+                               Topic::state,
+                               base::encode_record(request),
+                               local_host_.ticks_in(std::chrono::hours(1)),
+                               [this, asked, request, done](const Result<Bytes>& reply) {
+                                 if (!reply) router_.learn(request.group, asked, {Errc::no_leader});
+                                 done(asked, base::decode_record<StatePiece>(reply));
+                               });
   });
 }
 
 void Placement::locate(GroupId group, detail::Completion<Result<std::vector<Member>>> done) {
-  site_.in_strand([this, group, done = std::move(done)]() mutable {
+  local_host_.in_strand([this, group, done = std::move(done)]() mutable {
     router_.find_leader(group, [this, group, done = std::move(done)](NodeId leader) mutable {
       done(hosts_of(group, leader));
     });
@@ -329,13 +332,14 @@ void Placement::locate(GroupId group, detail::Completion<Result<std::vector<Memb
 }
 
 Result<std::vector<Member>> Placement::hosts_of(GroupId group, NodeId leader) {
-  const HostList& list = site_.list();
+  const HostList& list = local_host_.list();
   std::vector<NodeId> hosts =
       list.groups.contains(group) ? list.groups.at(group).hosts : std::vector<NodeId>();
   std::stable_partition(
       hosts.begin(), hosts.end(), [leader](NodeId host) { return host == leader; });
-  std::stable_partition(
-      hosts.begin(), hosts.end(), [this](NodeId host) { return site_.requests().can_reach(host); });
+  std::stable_partition(hosts.begin(), hosts.end(), [this](NodeId host) {
+    return local_host_.requests().can_reach(host);
+  });
   std::vector<Member> found;
   for (const NodeId host : hosts) {
     if (list.hosts.contains(host)) found.push_back(list.hosts.at(host).member);
@@ -349,13 +353,13 @@ Result<std::vector<Member>> Placement::hosts_of(GroupId group, NodeId leader) {
 void Placement::publish(const Overview& overview) {
   const std::string why(refusal());
   if (std::exchange(logged_refusal_, why) != why && !why.empty()) {
-    site_.is_impostor() ? site_.log().log(LogLevel::error, "host_replaced", why)
-                        : site_.log().log(LogLevel::error, "groups_differ", why);
+    local_host_.is_impostor() ? local_host_.log().log(LogLevel::error, "host_replaced", why)
+                              : local_host_.log().log(LogLevel::error, "groups_differ", why);
   }
   const std::lock_guard lock(mutex_);
-  shown_list_ = site_.shared_list();
+  shown_list_ = local_host_.shared_list();
   shown_ = overview;
-  if (site_.is_impostor()) shown_ = {};
+  if (local_host_.is_impostor()) shown_ = {};
   if (!why.empty()) shown_.waiting = {why};
 }
 
@@ -365,17 +369,17 @@ HostListPtr Placement::list() const {
 }
 
 bool Placement::has_joined() const {
-  return polled_at_ && !site_.is_impostor() && list()->is_begun &&
-         list()->hosts.contains(site_.id());
+  return polled_at_ && !local_host_.is_impostor() && list()->is_begun &&
+         list()->hosts.contains(local_host_.id());
 }
 
 std::string_view Placement::refusal() const {
-  return site_.is_impostor() ? site_.belonging().refusal() : site_.objection();
+  return local_host_.is_impostor() ? local_host_.join_policy().refusal() : local_host_.objection();
 }
 
 std::optional<DiskUse> Placement::disk_use() const {
   if (!disk_.has_measured()) return {};
-  return disk_.use_of(site_.catalog().groups());
+  return disk_.use_of(local_host_.catalog().groups());
 }
 
 Overview Placement::overview() const {
@@ -404,7 +408,7 @@ ClusterStatus Placement::status() const {
         {move.group,
          move.from,
          move.to,
-         site_.heartbeat_interval() * static_cast<std::int64_t>(move.age_ticks),
+         local_host_.heartbeat_interval() * static_cast<std::int64_t>(move.age_ticks),
          move.gap.entries,
          move.gap.snapshot_bytes,
          move.is_stuck,
@@ -430,14 +434,14 @@ ClusterStatus Placement::status() const {
 /// A command that is under way gets time for an election, and for its answer from a slow disk.
 bool Placement::stop() {
   constexpr std::uint64_t timeouts_for_answers = 10;
-  if (site_.begin_stop())
-    stop_deadline_ = site_.now() + timeouts_for_answers * site_.timeout_ticks();
+  if (local_host_.begin_stop())
+    stop_deadline_ = local_host_.now() + timeouts_for_answers * local_host_.timeout_ticks();
   coordinator_.reset();
   watches_.close();
   ordered_cuts_.tick();
   kept_cuts_.tick();
   streams_.tick();
-  if (router_.has_calls() && site_.now() < stop_deadline_) return false;
+  if (router_.has_calls() && local_host_.now() < stop_deadline_) return false;
   router_.close();
   return !streams_.is_reading();
 }
@@ -445,7 +449,7 @@ bool Placement::stop() {
 void Placement::close() {
   streams_.close();
   watches_.close();
-  if (site_.begin_stop()) router_.close();
+  if (local_host_.begin_stop()) router_.close();
 }
 
 }  // namespace raftkit::placement

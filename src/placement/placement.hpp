@@ -26,12 +26,14 @@ class Placement final : public runtime::HostLayer {
   static void prepare(HostParts& parts);
   [[nodiscard]] static Placement& attach(runtime::GroupManager& host, Setup setup);
 
-  Placement(runtime::GroupManager& host, Setup setup) : site_(host, std::move(setup)) {}
+  Placement(runtime::GroupManager& host, Setup setup) : local_host_(host, std::move(setup)) {}
 
-  [[nodiscard]] const boost::asio::any_io_executor& executor() const { return site_.executor(); }
-  [[nodiscard]] LogSink& log() const { return site_.log(); }
+  [[nodiscard]] const boost::asio::any_io_executor& executor() const {
+    return local_host_.executor();
+  }
+  [[nodiscard]] LogSink& log() const { return local_host_.log(); }
   [[nodiscard]] std::chrono::milliseconds election_timeout() const {
-    return site_.election_timeout();
+    return local_host_.election_timeout();
   }
   [[nodiscard]] runtime::Calls& calls() { return router_; }
   void watch(runtime::WatchCall call, std::chrono::milliseconds retry_for);
@@ -54,16 +56,18 @@ class Placement final : public runtime::HostLayer {
   [[nodiscard]] ClusterStatus status() const;
   [[nodiscard]] Overview overview() const;
   [[nodiscard]] HostListPtr list() const;
-  [[nodiscard]] runtime::Engine& engine() const { return site_.engine(); }
-  [[nodiscard]] const PlacementOptions& options() const { return site_.setup().options; }
-  [[nodiscard]] const base::Heritage& heritage() const { return site_.setup().heritage; }
+  [[nodiscard]] runtime::Engine& engine() const { return local_host_.engine(); }
+  [[nodiscard]] const PlacementOptions& options() const { return local_host_.setup().options; }
+  [[nodiscard]] const base::Heritage& heritage() const { return local_host_.setup().heritage; }
 
   // Only the strand may call these six.
   [[nodiscard]] bool is_read_by_backup(GroupId group) const { return streams_.holds(group); }
   [[nodiscard]] Greeting greeting() const { return founding_.greeting(); }
   /// Returns whether the cluster has listed this host's directory, and a coordinator has polled it.
   [[nodiscard]] bool has_joined() const;
-  [[nodiscard]] bool is_left_behind(GroupId group) const { return site_.is_left_behind(group); }
+  [[nodiscard]] bool is_left_behind(GroupId group) const {
+    return local_host_.is_left_behind(group);
+  }
   /// Returns why the host serves nothing, or an empty text.
   [[nodiscard]] std::string_view refusal() const;
   [[nodiscard]] std::optional<DiskUse> disk_use() const;
@@ -73,7 +77,7 @@ class Placement final : public runtime::HostLayer {
   [[nodiscard]] bool stop() override;
   void close() override;
   [[nodiscard]] std::uint64_t era_of(GroupId group) const override {
-    return site_.list().history_of(group).era;
+    return local_host_.list().history_of(group).era;
   }
   [[nodiscard]] bool takes_invitation(GroupId group) const override;
   void complete(GroupId group, ReplicaOptions& start) override;
@@ -88,17 +92,17 @@ class Placement final : public runtime::HostLayer {
   void store_hold();
   void publish(const Overview& overview);
 
-  Site site_;
-  Founding founding_{site_};
-  DiskWatch disk_{site_};
-  Agent agent_{site_, disk_};
-  LocalCalls local_{site_};
-  Router router_{site_, local_};
-  Watches watches_{site_, local_, router_};
-  StateStreams streams_{site_, local_};
-  CutKeeper kept_cuts_{site_, local_, streams_};
-  CutOrders ordered_cuts_{site_};
-  Sweeper sweeper_{site_, disk_};
+  LocalHost local_host_;
+  Founding founding_{local_host_};
+  DiskWatch disk_{local_host_};
+  Agent agent_{local_host_, disk_};
+  LocalCalls local_{local_host_};
+  Router router_{local_host_, local_};
+  Watches watches_{local_host_, local_, router_};
+  StateStreams streams_{local_host_, local_};
+  CutKeeper kept_cuts_{local_host_, local_, streams_};
+  CutOrders ordered_cuts_{local_host_};
+  Sweeper sweeper_{local_host_, disk_};
   std::shared_ptr<Coordinator> coordinator_;
   std::optional<std::uint64_t> polled_at_;
   NodeId polled_by_;
@@ -112,7 +116,7 @@ class Placement final : public runtime::HostLayer {
   std::string logged_refusal_;
 
   mutable std::mutex mutex_;  // guards what follows: written by the strand, read by any thread
-  HostListPtr shown_list_ = site_.shared_list();
+  HostListPtr shown_list_ = local_host_.shared_list();
   Overview shown_{.waiting = {"this host is starting"}};
 };
 

@@ -4,8 +4,8 @@
 #include <map>
 #include <memory>
 
+#include "placement/host_chooser.hpp"
 #include "placement/local_calls.hpp"
-#include "placement/way.hpp"
 #include "runtime/calls.hpp"
 
 namespace raftkit::placement {
@@ -21,8 +21,10 @@ class Router final : public runtime::Calls {
     detail::CallPtr call = {};
   };
 
-  Router(Site& site, LocalCalls& local)
-      : Calls(site.engine(), site.max_held_bytes()), site_(site), local_(local) {}
+  Router(LocalHost& local_host, LocalCalls& local)
+      : Calls(local_host.engine(), local_host.max_held_bytes()),
+        local_host_(local_host),
+        local_(local) {}
 
   [[nodiscard]] bool is_routed() const override { return true; }
   /// As query(), but the callers are those of `query.call`.
@@ -31,7 +33,7 @@ class Router final : public runtime::Calls {
   [[nodiscard]] NodeId pick(GroupId group);
   /// Takes the outcome of a call into account for the next pick().
   void learn(GroupId group, NodeId host, const Outcome& outcome) {
-    ways_[group].learn(host, outcome);
+    choosers_[group].learn(host, outcome);
   }
   /// Asks the group's replica here, or else those elsewhere, which host leads. It gives 0 for none.
   void find_leader(GroupId group, base::UniqueFunction<void(NodeId)> done);
@@ -47,7 +49,7 @@ class Router final : public runtime::Calls {
 
   struct RepeatedQuery;
 
-  void in_strand(runtime::Engine::Work work) override { site_.in_strand(std::move(work)); }
+  void in_strand(runtime::Engine::Work work) override { local_host_.in_strand(std::move(work)); }
   [[nodiscard]] Result<void> check_elsewhere(GroupId group,
                                              const SessionRequest& request) const override;
   void send_query(GroupId group,
@@ -84,13 +86,14 @@ class Router final : public runtime::Calls {
                       base::UniqueFunction<void(NodeId)> done);
   [[nodiscard]] std::vector<NodeId> reachable_voters(GroupId group) const;
 
-  Site& site_;
+  LocalHost& local_host_;
   LocalCalls& local_;
-  std::map<GroupId, Way> ways_;
+  std::map<GroupId, HostChooser> choosers_;
   std::multimap<std::uint64_t, base::UniqueFunction<void()>> timers_;
   // The calls on other hosts whose callers can leave, by GroupCall::number.
   std::map<std::uint64_t, std::pair<NodeId, detail::CallPtr>> asked_;
-  std::uint64_t last_number_ = site_.engine().options().hub.epoch;  // far from the last process's
+  std::uint64_t last_number_ =
+      local_host_.engine().options().hub.epoch;  // far from the last process's
   bool is_sending_ = false;
   bool is_closed_ = false;
 };

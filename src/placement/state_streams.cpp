@@ -6,32 +6,36 @@
 namespace raftkit::placement {
 
 void StateStreams::serve() {
-  site_.requests().serve(runtime::Topic::state, [this](NodeId, const Bytes& bytes, Reply reply) {
-    const auto request = base::decode_record<StateRequest>(bytes);
-    if (!request || site_.is_stopping()) return reply(request ? Errc::stopped : Errc::malformed);
-    if (request->stream == 0) return open(request->group, std::move(reply));
-    const auto found = streams_.find(request->stream);
-    if (found == streams_.end() || found->second.reply) return reply(Errc::not_found);
-    found->second.reply = std::move(reply);
-    answer(found->first);
-  });
+  local_host_.requests().serve(runtime::Topic::state,
+                               [this](NodeId, const Bytes& bytes, Reply reply) {
+                                 const auto request = base::decode_record<StateRequest>(bytes);
+                                 if (!request || local_host_.is_stopping())
+                                   return reply(request ? Errc::stopped : Errc::malformed);
+                                 if (request->stream == 0)
+                                   return open(request->group, std::move(reply));
+                                 const auto found = streams_.find(request->stream);
+                                 if (found == streams_.end() || found->second.reply)
+                                   return reply(Errc::not_found);
+                                 found->second.reply = std::move(reply);
+                                 answer(found->first);
+                               });
 }
 
 void StateStreams::open(GroupId id, Reply reply) {
   constexpr std::ptrdiff_t most_streams = 8;
   const auto group = local_.usable({id});
-  const auto node = site_.borrow(id);
+  const auto node = local_host_.borrow(id);
   if (group == nullptr || node == nullptr) return reply(Errc::no_leader);
   const auto is_opened = [](const auto& each) { return !each.second.cut; };
   if (std::ranges::count_if(streams_, is_opened) >= most_streams) return reply(Errc::overloaded);
-  const std::uint64_t number = site_.draw_number() | 1U;
+  const std::uint64_t number = local_host_.draw_number() | 1U;
   streams_[number] = {.group = id, .node = node, .reply = std::move(reply)};
   group->capture_current(begin_capture(number));
 }
 
 std::uint64_t StateStreams::reserve(GroupId group, const std::shared_ptr<driver::Cut>& cut) {
-  const std::uint64_t number = site_.draw_number() | 1U;
-  streams_[number] = {.group = group, .cut = cut, .used_at = site_.now()};
+  const std::uint64_t number = local_host_.draw_number() | 1U;
+  streams_[number] = {.group = group, .cut = cut, .used_at = local_host_.now()};
   cut->capture = [this, number, last = cut->last] { capture_at(number, last); };
   return number;
 }
@@ -39,17 +43,17 @@ std::uint64_t StateStreams::reserve(GroupId group, const std::shared_ptr<driver:
 void StateStreams::capture_at(std::uint64_t id, EntryId last) {
   if (!streams_.contains(id)) return;
   Stream& stream = streams_.at(id);
-  const auto group = site_.find(stream.group);
-  stream.node = site_.borrow(stream.group);
+  const auto group = local_host_.find(stream.group);
+  stream.node = local_host_.borrow(stream.group);
   if (group == nullptr || stream.node == nullptr) return begin_capture(id)(Errc::stopped, nullptr);
   group->capture_at(last, begin_capture(id));
 }
 
 StateStreams::Captured StateStreams::begin_capture(std::uint64_t id) {
   begin_step(streams_.at(id));
-  return site_.back_in_strand<error_code, std::unique_ptr<SnapshotSource>>(
+  return local_host_.back_in_strand<error_code, std::unique_ptr<SnapshotSource>>(
       [this, id](error_code failed, std::unique_ptr<SnapshotSource> source) {
-        if (site_.is_finished()) return;
+        if (local_host_.is_finished()) return;
         --jobs_;
         Stream& stream = streams_.at(id);
         stream.is_busy = false;
@@ -79,7 +83,7 @@ void StateStreams::answer(std::uint64_t id) {
 
 void StateStreams::read(std::uint64_t id, Stream& stream) {
   const bool is_typed = runtime::Group::of(*stream.node).level_of_typed() != nullptr;
-  site_.in_background([this, id, &source = stream.source, is_typed] {
+  local_host_.in_background([this, id, &source = stream.source, is_typed] {
     const auto piece = base::no_throw(Errc::state_machine_failed, [&]() -> Result<StatePiece> {
       std::vector<std::byte> buffer(std::size_t{1} << 20);
       const auto count = source->read(buffer);
@@ -93,15 +97,15 @@ void StateStreams::read(std::uint64_t id, Stream& stream) {
                         is_typed};
     });
     if (!piece || piece->content.empty()) source.reset();
-    site_.in_strand([this, id, piece] { end_step(id, piece); });
+    local_host_.in_strand([this, id, piece] { end_step(id, piece); });
   });
 }
 
 void StateStreams::end_step(std::uint64_t id, const Result<StatePiece>& piece) {
-  if (site_.is_finished()) return;
+  if (local_host_.is_finished()) return;
   --jobs_;
   Stream& stream = streams_.at(id);
-  stream.used_at = site_.now();
+  stream.used_at = local_host_.now();
   stream.is_busy = false;
   Reply reply = std::move(stream.reply);
   if (stream.source == nullptr) streams_.erase(id);
@@ -116,48 +120,49 @@ bool StateStreams::holds(GroupId group) const {
 
 /// Returns whether the group's replica has moved away, and the group cannot want this host back.
 bool StateStreams::is_spare(GroupId group) const {
-  const HostList& list = site_.list();
+  const HostList& list = local_host_.list();
   const auto listed = list.groups.find(group);
-  if (listed == list.groups.end() || std::ranges::contains(listed->second.hosts, site_.id()))
+  if (listed == list.groups.end() || std::ranges::contains(listed->second.hosts, local_host_.id()))
     return false;
   const auto may_have_replica = [&](NodeId id) {
     const auto host = list.hosts.find(id);
     return host != list.hosts.end() && !host->second.is_dead && !host->second.is_retired;
   };
-  return !may_have_replica(site_.id()) ||
+  return !may_have_replica(local_host_.id()) ||
          std::cmp_greater_equal(std::ranges::count_if(listed->second.hosts, may_have_replica),
-                                site_.rules().replicas);
+                                local_host_.rules().replicas);
 }
 
 /// The reader's own progress must not keep the group short of a replica.
 bool StateStreams::is_overdue(const Stream& stream) const {
-  return stream.needed_since && site_.now() >= *stream.needed_since + 10 * site_.timeout_ticks();
+  return stream.needed_since &&
+         local_host_.now() >= *stream.needed_since + 10 * local_host_.timeout_ticks();
 }
 
 /// A replica that has stopped cannot be erased or started while a stream holds it. That does no
 /// harm to a spare one, and without it a backup could not outlast a long rebalancing.
 bool StateStreams::is_left(Stream& stream) const {
-  if (site_.is_stopping() || (stream.cut && stream.cut->expired())) return true;
+  if (local_host_.is_stopping() || (stream.cut && stream.cut->expired())) return true;
   if (stream.needed_since) return is_overdue(stream);
-  if (stream.cut) stream.used_at = site_.now();
-  const bool runs = site_.find(stream.group) != nullptr;
-  return site_.now() >= stream.used_at + (runs ? 60 : 10) * site_.timeout_ticks();
+  if (stream.cut) stream.used_at = local_host_.now();
+  const bool runs = local_host_.find(stream.group) != nullptr;
+  return local_host_.now() >= stream.used_at + (runs ? 60 : 10) * local_host_.timeout_ticks();
 }
 
 void StateStreams::tick() {
   for (auto& [id, stream] : streams_) {
-    const bool is_needed = site_.find(stream.group) == nullptr && !is_spare(stream.group);
+    const bool is_needed = local_host_.find(stream.group) == nullptr && !is_spare(stream.group);
     stream.needed_since =
-        is_needed ? std::optional(stream.needed_since.value_or(site_.now())) : std::nullopt;
+        is_needed ? std::optional(stream.needed_since.value_or(local_host_.now())) : std::nullopt;
     if (!stream.is_busy && is_left(stream)) drop(id, stream);
   }
 }
 
 void StateStreams::drop(std::uint64_t id, Stream& stream) {
   begin_step(stream);
-  site_.in_background([this, id, &source = stream.source] {
+  local_host_.in_background([this, id, &source = stream.source] {
     source.reset();
-    site_.in_strand([this, id] { end_step(id, Errc::stopped); });
+    local_host_.in_strand([this, id] { end_step(id, Errc::stopped); });
   });
 }
 

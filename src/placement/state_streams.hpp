@@ -30,7 +30,7 @@ struct StatePiece {
 /// Owner: the engine's strand.
 class StateStreams {
  public:
-  StateStreams(Site& site, LocalCalls& local) : site_(site), local_(local) {}
+  StateStreams(LocalHost& local_host, LocalCalls& local) : local_host_(local_host), local_(local) {}
 
   void serve();
   /// Returns the number of a stream with the state at the cut, which ends with the cut.
@@ -69,7 +69,7 @@ class StateStreams {
   void read(std::uint64_t id, Stream& stream);
   void end_step(std::uint64_t id, const Result<StatePiece>& piece);
 
-  Site& site_;
+  LocalHost& local_host_;
   LocalCalls& local_;
   std::map<std::uint64_t, Stream> streams_;
   std::size_t jobs_ = 0;

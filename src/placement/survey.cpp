@@ -5,7 +5,7 @@
 
 #include "raftkit/host_types.hpp"
 
-#include "placement/belonging.hpp"
+#include "placement/join_policy.hpp"
 
 namespace raftkit::placement {
 
@@ -20,10 +20,10 @@ void Survey::take(const HostList& list, Round round, const Rules& rules) {
     const auto report = round.reports.find(id);
     const bool has_reported = report != round.reports.end();
     const auto standing =
-        has_reported ? Belonging::standing_of(list, report->second) : Belonging::Standing::member;
-    const bool is_impostor = standing != Belonging::Standing::member;
+        has_reported ? JoinPolicy::standing_of(list, report->second) : JoinPolicy::Standing::member;
+    const bool is_impostor = standing != JoinPolicy::Standing::member;
     if (!is_impostor && (has_reported || round.heard.contains(id))) host.heard_at = now;
-    const bool is_replaced = standing == Belonging::Standing::replaced;
+    const bool is_replaced = standing == JoinPolicy::Standing::replaced;
     host.replaced_at = is_replaced ? std::optional(host.replaced_at.value_or(now)) : std::nullopt;
     if (list.is_in_maintenance(id)) host.excused_at = now;
     host.report.reset();

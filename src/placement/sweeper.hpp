@@ -17,7 +17,7 @@ namespace raftkit::placement {
 /// Owner: the engine's strand.
 class Sweeper {
  public:
-  Sweeper(Site& site, const DiskWatch& disk) : site_(site), disk_(disk) {}
+  Sweeper(LocalHost& local_host, const DiskWatch& disk) : local_host_(local_host), disk_(disk) {}
 
   void tick();
   /// The coordinator has polled this host, so the list has a quorum.
@@ -28,7 +28,7 @@ class Sweeper {
   void set_aside(runtime::Group& group);
   void erase(GroupId group, NodeId member, std::string_view reason);
 
-  Site& site_;
+  LocalHost& local_host_;
   const DiskWatch& disk_;
   HostListPtr reviewed_;
   std::set<GroupId> suspects_;  // stored groups whose replicas may have to be hidden

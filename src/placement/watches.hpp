@@ -29,8 +29,8 @@ struct ParkRequest {
 /// with a parked request just leads to another query. Owner: the engine's strand.
 class Watches final : private runtime::SharedWatches::Port {
  public:
-  Watches(Site& site, LocalCalls& local, Router& router)
-      : site_(site), local_(local), router_(router) {}
+  Watches(LocalHost& local_host, LocalCalls& local, Router& router)
+      : local_host_(local_host), local_(local), router_(router) {}
 
   /// Parks the requests of all hosts from now on.
   void serve();
@@ -56,7 +56,7 @@ class Watches final : private runtime::SharedWatches::Port {
   void take(NodeId from, const ParkRequest& request, runtime::HostRequests::Reply reply);
   void review_replicas();
 
-  Site& site_;
+  LocalHost& local_host_;
   LocalCalls& local_;
   Router& router_;
   runtime::SharedWatches callers_{*this};

@@ -1,6 +1,6 @@
 # This target also has the placement and the diagnosis of a cluster, which both the assembly and the simulator run.
-set(placement agent belonging founding coordinator cut_keeper cut_orders disk_watch host_list local_calls placement plan plan_cordons plan_moves room router site spread
-              state_streams survey sweeper watches way)
+set(placement agent join_policy founding coordinator cut_keeper cut_orders disk_watch host_list local_calls placement plan plan_cordons plan_moves room router local_host spread
+              state_streams survey sweeper watches host_chooser)
 list(TRANSFORM placement REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/placement/\\0.cpp")
 set(control cluster_view problem_kinds problems remedies report stakes)
 list(TRANSFORM control REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/control/\\0.cpp")

@@ -76,7 +76,7 @@ void Engine::observe(const hub::HostEvent& event) {
                             "member_differs",
                             "another host expects a different member of the group here; a replica "
                             "that joins needs the ID from async_add_learner() as self.id, and "
-                            "founders need the same seed and generation",
+                            "initial members need the same seed and generation",
                             {{"group", std::to_string(event.group.value)},
                              {"expected", event.detail},
                              {"peer", to_string(event.peer)}});

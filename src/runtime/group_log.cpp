@@ -167,7 +167,7 @@ void GroupLog::write_health(const driver::HealthReport& report) {
     case Kind::no_source:
       return say(LogLevel::error,
                  "repair_waits",
-                 "no other member has sent its state; start a sound member, or "
+                 "no other member has sent its state; start a healthy member, or "
                  "name another source if you have named one. If all copies are damaged, "
                  "keep them for a salvage, and restore a backup elsewhere");
     case Kind::no_space:
@@ -196,7 +196,7 @@ void GroupLog::write_health(const driver::HealthReport& report) {
     case Kind::installing:
       return say(LogLevel::info, "repair_installing", "installing the state of another member");
     case Kind::repaired:
-      return log(LogLevel::info, "repaired", "this replica has a sound state, and serves again");
+      return log(LogLevel::info, "repaired", "this replica has a healthy state, and serves again");
     case Kind::refused:
       return say(LogLevel::warn, "repair_refused", "the request for a repair is ignored");
     case Kind::snapshot_damaged:
@@ -274,7 +274,8 @@ void GroupLog::write_about_peer(const driver::HealthReport& report) {
   say(Kind::other_founders,
       LogLevel::warn,
       "bootstrap_ignored",
-      "this member's `bootstrap` does not list the group's founders, so it waits for a snapshot");
+      "this member's `bootstrap` does not list the group's initial members, so it waits for a "
+      "snapshot");
   say(Kind::rare_heartbeats,
       LogLevel::warn,
       "heartbeats_too_rare",

@@ -175,7 +175,7 @@ driver::DriverOptions driver_options(const NodeOptions& given,
   options.tick_milliseconds = static_cast<std::uint32_t>(given.heartbeat_interval.count());
   options.kind = kind;
   options.held_level = given.held_level;
-  options.awaits_all_founders = given.await_all_founders;
+  options.awaits_all_founders = given.await_initial_members;
   options.withdraws_verdict = given.withdraw_verdict;
   options.waits_with_verdict = given.wait_with_verdict;
   options.incarnation = incarnation;

@@ -131,7 +131,7 @@ std::optional<Result<void>> ReplicaOwner::settle(GroupId group, const Order& ord
   if (!stored && !order.invited &&
       !std::ranges::contains(start.founders, manager_.options().self.id, &Member::id))
     return Error(Errc::not_found,
-                 name + " is not stored on this host, which is not among its founders");
+                 name + " is not stored on this host, which is not among its initial members");
   const auto node = find(group);
   if (node != nullptr && !node->status().failure && !start.force_new_group) return Result<void>();
   return std::nullopt;

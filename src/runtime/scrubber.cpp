@@ -99,7 +99,7 @@ bool Scrubber::on_log_damaged(const Error& damage) {
                          "log_damaged",
                          "the log is damaged, and snapshots are being taken to replace that part. "
                          "If this line repeats, a "
-                         "replica is stopped, is not sound or cannot take snapshots",
+                         "replica is stopped, is not healthy or cannot take snapshots",
                          {{"error", damage.message()}});
   return true;
 }

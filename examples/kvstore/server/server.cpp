@@ -144,7 +144,7 @@ class Server {
     launch.tune = [this](raftkit::NodeOptions& node) {
       node.log_window_bytes = kLogWindowBytes;
       node.wait_with_verdict = true;
-      node.await_all_founders = false;  // As in etcd, a quorum of the initial members begins.
+      node.await_initial_members = false;  // As in etcd, a quorum of the initial members begins.
       fit_into(memory_, node);
       node.health.check_interval =
           std::chrono::ceil<std::chrono::milliseconds>(options_.corrupt_check_time);

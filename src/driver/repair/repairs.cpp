@@ -257,7 +257,7 @@ void Repairs::repair(std::optional<NodeId> source) {
   if (!state_.takes_requests()) return;
   if (lacks_entries()) return report({HealthReport::Kind::refused, "the log is repaired first"});
   if (state_.is_witness() || (is_sound() && !parts_.comparisons.is_disputed() && !source))
-    return report({HealthReport::Kind::refused, "the replica is sound"});
+    return report({HealthReport::Kind::refused, "the replica is healthy"});
   if (source && !std::ranges::contains(other_copies(), *source))
     return report({HealthReport::Kind::refused, to_string(*source) + " is no other data member"});
   if (!source && parts_.comparisons.is_disputed() && other_copies().size() > 1)

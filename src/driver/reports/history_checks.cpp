@@ -66,7 +66,8 @@ std::optional<std::string> HistoryChecks::compare_members(const MemberReport& re
       common > std::min(own.to, other.to))
     return std::nullopt;
   return "the two count different members at index " + to_string(common) +
-         ", because one was started with a `bootstrap` that does not list the group's founders";
+         ", because one was started with a `bootstrap` that does not list the group's initial "
+         "members";
 }
 
 bool HistoryChecks::has_joined_with_other_founders(const MemberReport& report) const {

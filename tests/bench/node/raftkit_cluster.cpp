@@ -46,7 +46,7 @@ std::unique_ptr<Instance> start_member(const ClusterOptions& cluster,
     // So the first one leads.
     if (number > 0) node.election_timeout *= 10;
     node.shorten_first_wait = number == 0;
-    node.await_all_founders = false;  // The others would first have to campaign.
+    node.await_initial_members = false;  // The others would first have to campaign.
   };
   auto member = launch(io.get_executor(), options);
   if (!member) throw std::runtime_error(member.error().message());

@@ -192,7 +192,7 @@ Result<void> Machine::launch() {
   }
   auto options = launch_options<LaunchOptions>();
   options.tune = [rules = world_.rules](NodeOptions& node) {
-    node.await_all_founders = rules.awaits_all_founders && !rules.are_those_of_0_8;
+    node.await_initial_members = rules.awaits_all_founders && !rules.are_those_of_0_8;
   };
   return assembly::launch_in(around, executor, std::move(options)).transform([this](auto member) {
     run_->member = std::move(member);

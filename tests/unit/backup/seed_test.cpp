@@ -137,7 +137,7 @@ TEST_CASE("A founder starts if one running founder has its data, whichever is as
   REQUIRE(initialise(members.options(odd)));
   const auto start_with_quorum = [&](std::size_t self) {
     LaunchOptions options = right.seed(members.options(self));
-    options.tune = [](NodeOptions& node) { node.await_all_founders = false; };
+    options.tune = [](NodeOptions& node) { node.await_initial_members = false; };
     REQUIRE(outcome(members.start(self, options)) == "ok");
   };
   start_with_quorum(1 - odd);

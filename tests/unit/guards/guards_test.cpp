@@ -76,7 +76,7 @@ void check_waits(Deployment& group, std::size_t member, const Setup& setup) {
 // --- the rows
 
 void founders_differ(Deployment& group, Setup& setup) {
-  setup.tune = [](NodeOptions& options) { options.await_all_founders = false; };
+  setup.tune = [](NodeOptions& options) { options.await_initial_members = false; };
   Setup other = setup;
   if (setup.has_witness) {
     other.has_witness = false;
@@ -244,7 +244,7 @@ void snapshot_is_too_large(Deployment& group, Setup& setup) {
   setup.machine = [] { return std::make_unique<HugeMachine>(); };
   setup.tune = [](NodeOptions& options) {
     options.retained_entries = options.retained_bytes = 0;
-    options.await_all_founders = false;
+    options.await_initial_members = false;
   };
   for (const std::size_t member : {0U, 1U})
     REQUIRE(group.start(member, setup));

@@ -17,7 +17,7 @@ TEST_CASE("Founders wait for the last of them, name it, and then answer at once"
   cluster[1].start();
   cluster.pass(seconds(60));
   CHECK(cluster[0].stored_groups().empty());
-  CHECK(cluster[0].says("founders at " + cluster[2].self().peer_urls.front() + " have"));
+  CHECK(cluster[0].says("initial members at " + cluster[2].self().peer_urls.front() + " have"));
   CHECK(cluster[0].log->of("founders_missing").size() == 1);
   CHECK(cluster[0].placement().greeting().stage == placement::Greeting::Stage::empty);
   const auto early = cluster[0].begin_proposal({}, Bytes::copy_of("a"));

@@ -864,12 +864,12 @@ TEST_CASE("Only the cluster's own list makes a host erase a removed group", "[pl
   placement::HostList list = list_of({.voters = {{1}, {2}}});
   list.apply({.removed = {GroupId{1}}});
 
-  CHECK(placement::Belonging::may_erase(list, GroupId{1}, kOrigin));
-  CHECK_FALSE(placement::Belonging::may_erase(list, GroupId{2}, kOrigin));
-  CHECK_FALSE(placement::Belonging::may_erase(list, GroupId{3}, kOrigin));
-  CHECK_FALSE(placement::Belonging::may_erase(list, GroupId{1}, kOrigin + 1));
+  CHECK(placement::JoinPolicy::may_erase(list, GroupId{1}, kOrigin));
+  CHECK_FALSE(placement::JoinPolicy::may_erase(list, GroupId{2}, kOrigin));
+  CHECK_FALSE(placement::JoinPolicy::may_erase(list, GroupId{3}, kOrigin));
+  CHECK_FALSE(placement::JoinPolicy::may_erase(list, GroupId{1}, kOrigin + 1));
   list.origin = 0;
-  CHECK_FALSE(placement::Belonging::may_erase(list, GroupId{1}, 0));
+  CHECK_FALSE(placement::JoinPolicy::may_erase(list, GroupId{1}, 0));
 }
 
 TEST_CASE("An old replica is set aside only while its group runs on other hosts", "[placement]") {

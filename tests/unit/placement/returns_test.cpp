@@ -81,7 +81,7 @@ TEST_CASE("A lone founder that has founded a twin harms no host, and stops servi
     count_to(twin, count);
 
   cluster[1].start();
-  cluster.await([&] { return twin.says("calls this lone founder"); });
+  cluster.await([&] { return twin.says("calls this only initial member"); });
 
   CHECK(error_of(twin.query({})) == Errc::store_mismatch);
   count_to(cluster[2].start(), 2);

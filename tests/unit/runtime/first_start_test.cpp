@@ -45,7 +45,7 @@ LaunchOptions member_of(const std::vector<std::string>& urls,
     options.member.initial_cluster += (i == 0 ? "m" : ",m") + std::to_string(i) + "=" + urls[i];
   options.member.heartbeat_interval = config::Milliseconds(10);
   options.member.election_timeout = config::Milliseconds(100);
-  options.tune = [](NodeOptions& node) { node.await_all_founders = false; };
+  options.tune = [](NodeOptions& node) { node.await_initial_members = false; };
   options.state_machine =
       [&disk](const StateMachineHome& home) -> Result<std::unique_ptr<StateMachine>> {
     // As kvstore: a store is made in several steps, and only at the first start.

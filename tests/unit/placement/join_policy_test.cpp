@@ -1,16 +1,16 @@
 // Whose data a directory holds, as tables of cases.
-#include "placement/belonging.hpp"
+#include "placement/join_policy.hpp"
 
 #include <catch2/catch.hpp>
 
 #include "support/results.hpp"
 
-namespace raftkit::test::belonging {
+namespace raftkit::test::join_policy {
 
-using placement::Belonging;
 using placement::Greeting;
+using placement::JoinPolicy;
 using placement::ServiceMark;
-using Standing = Belonging::Standing;
+using Standing = JoinPolicy::Standing;
 
 TEST_CASE("A new host with an http URL joins only while some listed host has one") {
   const std::string listed = GENERATE("http://b:1", "https://b:1");
@@ -19,12 +19,12 @@ TEST_CASE("A new host with an http URL joins only while some listed host has one
   placement::HostList list{.version = {}, .origin = 7};
   list.hosts[NodeId{1}].member.peer_urls = {"https://a:1"};
   list.hosts[NodeId{2}].member.peer_urls = {listed};
-  Belonging belonging({.id = NodeId{3}, .peer_urls = {own}}, {});
+  JoinPolicy policy({.id = NodeId{3}, .peer_urls = {own}}, {});
 
-  const bool joins = belonging.on_list(list, {origin}).takes_list;
+  const bool joins = policy.on_list(list, {origin}).takes_list;
 
   CHECK(joins == (origin != 0 || listed == "http://b:1" || own == "https://c:1"));
-  CHECK(joins == (belonging.refusal().find(own) == std::string::npos));
+  CHECK(joins == (policy.refusal().find(own) == std::string::npos));
 }
 
 TEST_CASE("A list decides whose data a directory holds") {
@@ -34,10 +34,10 @@ TEST_CASE("A list decides whose data a directory holds") {
   constexpr std::uint64_t origin = 7;
   struct Case {
     const char* name;
-    Belonging::Directory directory;
+    JoinPolicy::Directory directory;
     std::optional<std::uint64_t> listed;
     Standing standing;
-    Belonging::Verdict verdict;
+    JoinPolicy::Verdict verdict;
     bool is_former_founder = false;
     const char* program = "words";
   };
@@ -64,15 +64,15 @@ TEST_CASE("A list decides whose data a directory holds") {
     const Member member{.id = host, .store = StoreId{*each.listed}};
     (each.is_former_founder ? list.former_founders[host] : list.hosts[host].member) = member;
   }
-  Belonging belonging({.id = host, .store = StoreId{own}}, {1, each.program});
+  JoinPolicy policy({.id = host, .store = StoreId{own}}, {1, each.program});
 
-  CHECK(belonging.on_list(list, each.directory) == each.verdict);
+  CHECK(policy.on_list(list, each.directory) == each.verdict);
 
-  CHECK(belonging.standing() == each.standing);
-  CHECK(belonging.refusal().empty() == (each.standing == Standing::member));
-  belonging.on_listed(StoreId{own}, each.directory);
+  CHECK(policy.standing() == each.standing);
+  CHECK(policy.refusal().empty() == (each.standing == Standing::member));
+  policy.on_listed(StoreId{own}, each.directory);
   const bool is_final = each.standing == Standing::twin || each.standing == Standing::stranger;
-  CHECK(belonging.standing() == (is_final ? each.standing : Standing::member));
+  CHECK(policy.standing() == (is_final ? each.standing : Standing::member));
 }
 
 TEST_CASE("The answers decide whether an empty host founds, joins or refuses") {
@@ -110,7 +110,8 @@ TEST_CASE("The answers decide whether an empty host founds, joins or refuses") {
   for (const auto& [cluster, text] : each.answers)
     answers.push_back({ClusterId{cluster}, {}, Greeting::parse(text)});
 
-  const auto chosen = Belonging::choose_cluster(answers, {1, "words", each.backup}, each.may_found);
+  const auto chosen =
+      JoinPolicy::choose_cluster(answers, {1, "words", each.backup}, each.may_found);
 
   std::string outcome = message_of(chosen);
   if (chosen) outcome = *chosen ? "joins " + to_string(chosen->value()) : "none";
@@ -118,15 +119,15 @@ TEST_CASE("The answers decide whether an empty host founds, joins or refuses") {
 }
 
 TEST_CASE("A list of 0.7.0 without an origin fits every directory, and gives it none") {
-  Belonging belonging({.id = NodeId{1}}, {});
+  JoinPolicy policy({.id = NodeId{1}}, {});
 
-  CHECK(belonging.on_list({}, {GENERATE(0U, 7U)}) == Belonging::Verdict{true, false});
+  CHECK(policy.on_list({}, {GENERATE(0U, 7U)}) == JoinPolicy::Verdict{true, false});
 }
 
 TEST_CASE("A host that does not know its program's name joins a cluster that has one") {
   const placement::FoundHost answer{ClusterId{5}, {}, Greeting::parse("founded 1 0 words")};
 
-  CHECK(must(Belonging::choose_cluster({answer}, {1, ""}, false)) == ClusterId{5});
+  CHECK(must(JoinPolicy::choose_cluster({answer}, {1, ""}, false)) == ClusterId{5});
 }
 
 TEST_CASE("A greeting keeps any name of a program") {
@@ -137,4 +138,4 @@ TEST_CASE("A greeting keeps any name of a program") {
   CHECK(Greeting::parse(text).service == mark);
 }
 
-}  // namespace raftkit::test::belonging
+}  // namespace raftkit::test::join_policy

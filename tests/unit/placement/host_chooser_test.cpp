@@ -1,5 +1,5 @@
 // The choice of a call's host, as a table of cases.
-#include "placement/way.hpp"
+#include "placement/host_chooser.hpp"
 
 #include <string>
 #include <vector>
@@ -8,8 +8,8 @@
 
 namespace raftkit::test::placement_way {
 
+using placement::HostChooser;
 using placement::Outcome;
-using placement::Way;
 
 /// Host 1 calls. Hosts 1 to 3 have the voters, and hosts 4 and 5 have no replica.
 struct Case {
@@ -29,7 +29,7 @@ std::vector<NodeId> hosts_in(const std::string& digits) {
   return hosts;
 }
 
-Way::Sight sight_of(const Case& given) {
+HostChooser::View view_of(const Case& given) {
   return {NodeId{1},
           given.is_current,
           NodeId{given.local_leader},
@@ -54,61 +54,61 @@ TEST_CASE("A call goes to the current local replica, the leader, and then the ot
   };
   for (const Case& each : cases) {
     INFO(each.name);
-    Way way;
-    way.learn(NodeId{each.last_leader}, {});
+    HostChooser chooser;
+    chooser.learn(NodeId{each.last_leader}, {});
     std::string turns;
     while (turns.size() < std::string(each.turns).size()) {
-      const NodeId host = way.choose(sight_of(each));
+      const NodeId host = chooser.choose(view_of(each));
       turns += std::to_string(host.value);
-      way.learn(host, {Errc::no_leader});
+      chooser.learn(host, {Errc::no_leader});
     }
     CHECK(turns == each.turns);
   }
 }
 
 TEST_CASE("Only a refusal sends the next call elsewhere, and a success ends that") {
-  const Way::Sight sight = sight_of({"", "", true, 3});
-  Way way;
+  const HostChooser::View view = view_of({"", "", true, 3});
+  HostChooser chooser;
   const Outcome harmless = GENERATE(Outcome{},
                                     Outcome{Errc::command_too_large},
                                     Outcome{Errc::invalid_argument},
                                     Outcome{.error = Errc::not_found, .is_final = true});
 
-  way.learn(NodeId{1}, harmless);
-  CHECK((way.is_direct() && way.choose(sight) == NodeId{1}));
-  way.learn(NodeId{1}, {Errc::overloaded});
-  CHECK((!way.is_direct() && way.choose(sight) == NodeId{3}));
-  way.learn(NodeId{3}, {});
-  CHECK((way.is_direct() && way.choose(sight) == NodeId{1}));
+  chooser.learn(NodeId{1}, harmless);
+  CHECK((chooser.is_direct() && chooser.choose(view) == NodeId{1}));
+  chooser.learn(NodeId{1}, {Errc::overloaded});
+  CHECK((!chooser.is_direct() && chooser.choose(view) == NodeId{3}));
+  chooser.learn(NodeId{3}, {});
+  CHECK((chooser.is_direct() && chooser.choose(view) == NodeId{1}));
 }
 
 TEST_CASE("An answer and a refusal both name the leader, and stale names cause no loop") {
-  const Way::Sight sight = sight_of({.name = "", .turns = "", .voters = "234"});
-  Way way;
+  const HostChooser::View view = view_of({.name = "", .turns = "", .voters = "234"});
+  HostChooser chooser;
 
-  way.learn(NodeId{2}, {.leader = NodeId{4}});
-  CHECK(way.choose(sight) == NodeId{4});
-  way.learn(NodeId{4}, {.error = Errc::no_leader, .leader = NodeId{3}});
-  CHECK(way.choose(sight) == NodeId{3});
-  way.learn(NodeId{3}, {Errc::overloaded});
-  CHECK(way.leader() == NodeId{3});
-  way.learn(NodeId{3}, {.error = Errc::no_leader, .leader = NodeId{4}});
-  CHECK(way.choose(sight) == NodeId{2});
+  chooser.learn(NodeId{2}, {.leader = NodeId{4}});
+  CHECK(chooser.choose(view) == NodeId{4});
+  chooser.learn(NodeId{4}, {.error = Errc::no_leader, .leader = NodeId{3}});
+  CHECK(chooser.choose(view) == NodeId{3});
+  chooser.learn(NodeId{3}, {Errc::overloaded});
+  CHECK(chooser.leader() == NodeId{3});
+  chooser.learn(NodeId{3}, {.error = Errc::no_leader, .leader = NodeId{4}});
+  CHECK(chooser.choose(view) == NodeId{2});
 }
 
 TEST_CASE("After a success, a host without a replica again waits for a whole round") {
-  const Way::Sight sight = sight_of({"", ""});
-  Way way;
+  const HostChooser::View view = view_of({"", ""});
+  HostChooser chooser;
   const auto refuse = [&](int times) {
     for (; times > 0; --times)
-      way.learn(way.choose(sight), {Errc::no_leader});
+      chooser.learn(chooser.choose(view), {Errc::no_leader});
   };
   refuse(3);
 
-  way.learn(NodeId{2}, {});
+  chooser.learn(NodeId{2}, {});
   refuse(2);
 
-  CHECK(way.choose(sight) == NodeId{2});
+  CHECK(chooser.choose(view) == NodeId{2});
 }
 
 }  // namespace raftkit::test::placement_way

@@ -1,4 +1,4 @@
-#include "placement/belonging.hpp"
+#include "placement/join_policy.hpp"
 
 #include <algorithm>
 #include <array>
@@ -79,9 +79,9 @@ bool has_other_cluster(ClusterId own, const std::vector<FoundHost>& found) {
 }
 
 /// A host that may not found also joins a cluster whose founders are still waiting for each other.
-Result<std::optional<ClusterId>> Belonging::choose_cluster(const std::vector<FoundHost>& answers,
-                                                           const ServiceMark& own,
-                                                           bool may_found) {
+Result<std::optional<ClusterId>> JoinPolicy::choose_cluster(const std::vector<FoundHost>& answers,
+                                                            const ServiceMark& own,
+                                                            bool may_found) {
   const auto stage_of = [](const FoundHost& each) { return each.greeting.stage; };
   const bool is_founded = std::ranges::contains(answers, Greeting::Stage::founded, stage_of);
   if (may_found && !is_founded) return std::optional<ClusterId>();
@@ -111,20 +111,20 @@ Result<std::optional<ClusterId>> Belonging::choose_cluster(const std::vector<Fou
 }
 
 /// Without the origin, the list could be that of a second founding.
-bool Belonging::may_erase(const HostList& list, GroupId group, std::uint64_t origin) {
+bool JoinPolicy::may_erase(const HostList& list, GroupId group, std::uint64_t origin) {
   return list.is_removed(group) && origin != 0 && list.origin == origin;
 }
 
 /// A founder that has reached no host at its first start has the ID of its predecessor. Only the
 /// origin shows that its directory is not part of a second cluster.
-Belonging::Standing Belonging::standing_of(const HostList& list, const HostReport& report) {
+JoinPolicy::Standing JoinPolicy::standing_of(const HostList& list, const HostReport& report) {
   const auto listed = list.hosts.find(report.self.member.id);
   const StoreId store = listed == list.hosts.end() ? StoreId() : listed->second.member.store;
   if (store == StoreId{0} || store == report.self.member.store) return Standing::member;
   return list.origin != 0 && report.origin == list.origin ? Standing::replaced : Standing::twin;
 }
 
-Belonging::Verdict Belonging::on_list(const HostList& list, const Directory& own) {
+JoinPolicy::Verdict JoinPolicy::on_list(const HostList& list, const Directory& own) {
   if (is_final() || (own.origin != 0 && list.origin != 0 && list.origin != own.origin)) return {};
   StoreId listed;
   if (list.hosts.contains(self_.id)) {
@@ -143,14 +143,14 @@ Belonging::Verdict Belonging::on_list(const HostList& list, const Directory& own
   return {true, own.origin == 0 && list.origin != 0 && (has_directory || !own.has_replicas)};
 }
 
-void Belonging::on_listed(StoreId listed, const Directory& own) {
+void JoinPolicy::on_listed(StoreId listed, const Directory& own) {
   if (is_final()) return;
   standing_ = Standing::member;
   if (listed != StoreId{0} && listed != self_.store)
     standing_ = own.is_unclaimed() ? Standing::twin : Standing::replaced;
 }
 
-std::string_view Belonging::refusal() const {
+std::string_view JoinPolicy::refusal() const {
   switch (standing()) {
     case Standing::replaced:
       return "the cluster knows this host with another data directory; put that back, or wait "
@@ -160,7 +160,8 @@ std::string_view Belonging::refusal() const {
              "directory; keep this directory if it has taken writes, and start with the original "
              "or an empty one";
     case Standing::contested:
-      return "a host of another cluster calls this lone founder, which may have founded a second "
+      return "a host of another cluster calls this only initial member, which may have founded a "
+             "second "
              "cluster without its volume; if so, keep this directory and start with the original "
              "or an empty one, and otherwise stop the host that the log names as foreign or "
              "rejected";

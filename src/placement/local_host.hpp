@@ -7,7 +7,7 @@
 #include "raftkit/placement.hpp"
 
 #include "base/heritage.hpp"
-#include "placement/belonging.hpp"
+#include "placement/join_policy.hpp"
 #include "placement/plan.hpp"
 #include "runtime/group_manager.hpp"
 
@@ -40,7 +40,7 @@ struct Setup {
   SetAside set_aside = {};
   std::set<GroupId> removed = {};  ///< before the backup was taken
   MeasureDisk measure = {};
-  /// The replicas start before the host has a list, so it keeps a copy of Site::ceiling().
+  /// The replicas start before the host has a list, so it keeps a copy of LocalHost::ceiling().
   std::optional<std::uint32_t> held_level = {};
   std::function<Result<void>(std::optional<std::uint32_t>)> store_held_level = {};  ///< may block
   FindHosts find_hosts = {};
@@ -67,9 +67,9 @@ struct Setup {
 
 /// The other parts of the placement reach single replicas through it, but neither the engine nor
 /// the manager of groups. Owner: the engine's strand, unless a method says otherwise.
-class Site final : private base::StandingPort {
+class LocalHost final : private base::StandingPort {
  public:
-  Site(runtime::GroupManager& host, Setup given);
+  LocalHost(runtime::GroupManager& host, Setup given);
 
   // --- what never changes
 
@@ -107,10 +107,10 @@ class Site final : private base::StandingPort {
   [[nodiscard]] bool is_informed() const { return is_informed_; }
   [[nodiscard]] bool is_finished() const { return engine_.is_finished(); }
   void fail(const Error& error) { engine_.hub().fail(error); }
-  [[nodiscard]] const Belonging& belonging() const { return belonging_; }
-  [[nodiscard]] Belonging::Directory directory() const;
+  [[nodiscard]] const JoinPolicy& join_policy() const { return join_policy_; }
+  [[nodiscard]] JoinPolicy::Directory directory() const;
   [[nodiscard]] bool is_impostor() const {
-    return belonging_.standing() != Belonging::Standing::member;
+    return join_policy_.standing() != JoinPolicy::Standing::member;
   }
   /// Returns whether the application may call, because the options name the cluster's groups.
   [[nodiscard]] bool has_right_range() const;
@@ -213,7 +213,7 @@ class Site final : private base::StandingPort {
   const Rules rules_;
   std::uint64_t now_ = 0;
   bool is_stopping_ = false;
-  Belonging belonging_{self_.member, setup_.service};
+  JoinPolicy join_policy_{self_.member, setup_.service};
   bool has_found_other_cluster_ = false;
   bool is_marked_ = false;
   bool has_run_before_ = false;

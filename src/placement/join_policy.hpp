@@ -42,7 +42,7 @@ struct FoundHost {
 [[nodiscard]] bool has_other_cluster(ClusterId own, const std::vector<FoundHost>& found);
 
 /// It decides, and does nothing. Owner: the engine's strand.
-class Belonging {
+class JoinPolicy {
  public:
   /// Only a member serves.
   enum class Standing : std::uint8_t {
@@ -76,7 +76,7 @@ class Belonging {
   /// Returns what the coordinator makes of the directory that has sent a report.
   [[nodiscard]] static Standing standing_of(const HostList& list, const HostReport& report);
 
-  Belonging(Member self, ServiceMark service)
+  JoinPolicy(Member self, ServiceMark service)
       : self_(std::move(self)), service_(std::move(service)) {}
 
   /// A list has come that is newer than the host's.

@@ -11,10 +11,10 @@ namespace raftkit::placement {
 /// It asks the local replica if that is current, then the leader, and then the other voters. A host
 /// that has refused gets its next turn when all have refused, or when a call has succeeded. Owner:
 /// the router.
-class Way {
+class HostChooser {
  public:
   /// What a host knows at the moment of a call.
-  struct Sight {
+  struct View {
     NodeId self;  ///< or 0 for a client outside the cluster
     bool is_local_current = false;
     NodeId local_leader = {};            ///< the host that the local replica follows, or 0
@@ -24,8 +24,8 @@ class Way {
 
   /// Returns whether a current local replica gets the call, so that choose() is needless.
   [[nodiscard]] bool is_direct() const { return refusers_.empty(); }
-  /// Returns `sight.self` if no other host can be reached.
-  [[nodiscard]] NodeId choose(const Sight& sight);
+  /// Returns `view.self` if no other host can be reached.
+  [[nodiscard]] NodeId choose(const View& view);
   void learn(NodeId host, const Outcome& outcome);
   /// Returns the host that a replica has last named as the leader, or 0.
   [[nodiscard]] NodeId leader() const { return leader_; }

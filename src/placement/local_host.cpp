@@ -1,4 +1,4 @@
-#include "placement/site.hpp"
+#include "placement/local_host.hpp"
 
 #include <algorithm>
 
@@ -13,7 +13,7 @@ History history_of(const driver::Driver& replica) {
   return {replica.membership()->founding_digest, driver::era_of(replica.term())};
 }
 
-Site::Site(runtime::GroupManager& host, Setup given)
+LocalHost::LocalHost(runtime::GroupManager& host, Setup given)
     : manager_(host),
       engine_(host.engine()),
       setup_(std::move(given)),
@@ -28,7 +28,7 @@ Site::Site(runtime::GroupManager& host, Setup given)
             true},
       rules_(make_rules()) {}
 
-Rules Site::make_rules() const {
+Rules LocalHost::make_rules() const {
   const PlacementOptions& options = setup_.options;
   Rules made{{},
              options.replicas,
@@ -46,7 +46,7 @@ Rules Site::make_rules() const {
   return made;
 }
 
-void Site::start() {
+void LocalHost::start() {
   has_run_before_ = origin() != 0;
   manager_.set_cluster_hold(setup_.held_level ? setup_.held_level : ceiling());
   if (dynamic_cast<base::ReserveLog*>(&engine_.log()) != nullptr) engine_.hub().open_reserve();
@@ -60,7 +60,7 @@ void Site::start() {
   connect();
 }
 
-void Site::tick() {
+void LocalHost::tick() {
   ++now_;
   if (!is_informed_) ask_for_news();
   if (now_ % timeout_ticks() == 0 && origin() != catalog().origin()) store_origin(origin());
@@ -68,15 +68,15 @@ void Site::tick() {
   if (now_ % timeout_ticks() == 0) store_range();
   // A lone founder has started without its volume while the others were down. Several hosts could
   // as well be a new cluster that meets a leftover of an earlier one, so they only raise the alert.
-  belonging_.set_contested(self_.is_founder && list_->hosts.size() == 1 &&
-                           (links().foreign_caller() || links().is_mistaken_for_another()));
+  join_policy_.set_contested(self_.is_founder && list_->hosts.size() == 1 &&
+                             (links().foreign_caller() || links().is_mistaken_for_another()));
   stop_if_clone();
   if (const auto& told = links().other_history()) contest({}, *told);
 }
 
 /// Old hosts that still run call a restored founder within a second. It has acknowledged nothing
 /// then, so they stop alone.
-base::Standing Site::standing() const {
+base::Standing LocalHost::standing() const {
   using enum base::Standing::Stage;
   if (is_marked_) return {barred, origin()};
   if (origin() == 0 || (!has_run_before_ && now_ < ticks_in(std::chrono::seconds(2))))
@@ -86,14 +86,14 @@ base::Standing Site::standing() const {
   return {serves ? serving : begun, origin()};
 }
 
-bool Site::is_former_founder(NodeId peer) const {
+bool LocalHost::is_former_founder(NodeId peer) const {
   return list_->former_founders.contains(peer) ||
          (!list_->hosts.empty() && !list_->hosts.contains(peer) &&
           std::ranges::contains(setup_.heritage.lone_founders, peer, &PeerAddress::node));
 }
 
 /// The other hosts of this side may know no address of the other side.
-void Site::contest(NodeId /*peer*/, const Error& why) {
+void LocalHost::contest(NodeId /*peer*/, const Error& why) {
   if (is_marked_) return;
   for (const NodeId host : without(peers(), id()))
     requests().ask(host, runtime::Topic::verdict, {}, timeout_ticks(), [](const Result<Bytes>&) {});
@@ -101,7 +101,7 @@ void Site::contest(NodeId /*peer*/, const Error& why) {
 }
 
 /// Otherwise it would take the original's place at that one's next restart.
-void Site::stop_if_clone() {
+void LocalHost::stop_if_clone() {
   const auto& clone = links().clone();
   if (!clone || clone->refusal.by != PeerReport::By::peer) return;
   // This host's copy of the addresses may be older than a move, so a majority overrules it.
@@ -121,7 +121,7 @@ void Site::stop_if_clone() {
                   error.message() + ". This host is the copy: start it with an empty --data-dir"});
 }
 
-void Site::stop_with_mark(const std::function<void()>& mark, const Error& error) {
+void LocalHost::stop_with_mark(const std::function<void()>& mark, const Error& error) {
   if (std::exchange(is_marked_, true)) return;
   with_files([this, mark, error] {
     mark();
@@ -133,7 +133,7 @@ void Site::stop_with_mark(const std::function<void()>& mark, const Error& error)
 
 /// Hosts 2 and 3 were lost, and host 1 was recovered. When they return, they are a quorum of the
 /// old history, and would acknowledge writes until their coordinator happens to poll host 1.
-void Site::ask_for_news() {
+void LocalHost::ask_for_news() {
   const std::vector<NodeId> hosts = peers();
   for (const NodeId host : hosts) {
     if (!requests().can_reach(host) || !has_answered_.try_emplace(host).second) continue;
@@ -147,7 +147,7 @@ void Site::ask_for_news() {
       now_ >= 2 * timeout_ticks() || (list_->is_begun && std::ranges::all_of(hosts, has_answered));
 }
 
-void Site::ask_for_list(NodeId host, const std::function<void(bool)>& done) {
+void LocalHost::ask_for_list(NodeId host, const std::function<void(bool)>& done) {
   requests().ask(host,
                  runtime::Topic::host_list,
                  base::encode_record(list_->version),
@@ -158,10 +158,10 @@ void Site::ask_for_list(NodeId host, const std::function<void(bool)>& done) {
                  });
 }
 
-void Site::adopt(const Result<Bytes>& encoded) {
+void LocalHost::adopt(const Result<Bytes>& encoded) {
   auto list = base::decode_record<HostList>(encoded);
   if (!list || list->version <= list_->version || engine_.is_finished()) return;
-  const Belonging::Verdict verdict = belonging_.on_list(*list, directory());
+  const JoinPolicy::Verdict verdict = join_policy_.on_list(*list, directory());
   if (!verdict.takes_list) return;
   if (verdict.takes_origin) store_origin(list->origin);
   list_ = std::make_shared<const HostList>(*std::move(list));
@@ -172,18 +172,18 @@ void Site::adopt(const Result<Bytes>& encoded) {
   store_range();
 }
 
-void Site::on_polled(const Poll& poll) {
+void LocalHost::on_polled(const Poll& poll) {
   adopt(poll.list);
   if (list_->version >= poll.list_version) {
     is_list_current_ = true;
     if (addresses_.version > list_->version) connect();
   }
-  belonging_.on_listed(poll.store, directory());  // The list of a twin may have a higher version.
+  join_policy_.on_listed(poll.store, directory());  // The list of a twin may have a higher version.
 }
 
 /// A list that objects may be out of date. A host that was just upgraded has no record, and
 /// must not wait for a list that no host has.
-bool Site::has_right_range() const {
+bool LocalHost::has_right_range() const {
   if (list_->is_begun && objection_.empty()) return true;
   if (!objection().empty()) return false;
   if (stored_range_) return *stored_range_ == rules_.range;
@@ -191,7 +191,7 @@ bool Site::has_right_range() const {
 }
 
 /// A write that fails is repeated at a later tick.
-void Site::store_range() {
+void LocalHost::store_range() {
   if (!list_->is_begun || !objection_.empty() || !setup_.store_range ||
       stored_range_ == rules_.range)
     return;
@@ -202,7 +202,7 @@ void Site::store_range() {
 
 /// A coordinator of 0.8.0 gives the list no level, and then no group may rise. Only the first
 /// groups of a new cluster need not wait, because no earlier release has run there.
-std::optional<std::uint32_t> Site::ceiling() const {
+std::optional<std::uint32_t> LocalHost::ceiling() const {
   const auto held = list_->held_level();
   if (!list_->level && !has_run_before_ && !setup_.founding_hosts.empty()) return held;
   const std::uint32_t level = list_->level.value_or(0);
@@ -211,7 +211,7 @@ std::optional<std::uint32_t> Site::ceiling() const {
 
 /// While its replica replays the log, this host may see a list from before the hold, so only a
 /// current list raises the ceiling. A write that fails is repeated at a later tick.
-void Site::follow_held_level() {
+void LocalHost::follow_held_level() {
   const auto level = ceiling();
   if (!is_list_current_ && !(list_->held_level() && level <= stored_level_.value_or(*level)))
     return;
@@ -226,16 +226,16 @@ void Site::follow_held_level() {
   });
 }
 
-void Site::store_origin(std::uint64_t origin) {
+void LocalHost::store_origin(std::uint64_t origin) {
   engine_.hub().store_origin(origin);
   engine_.schedule_turn();
 }
 
-Belonging::Directory Site::directory() const {
+JoinPolicy::Directory LocalHost::directory() const {
   return {origin(), catalog().size() > (catalog().member_of(kHostListGroup) ? 1U : 0U)};
 }
 
-void Site::read_list(Freshness freshness, const std::function<void(bool)>& done) {
+void LocalHost::read_list(Freshness freshness, const std::function<void(bool)>& done) {
   const auto group = running(kHostListGroup);
   if (group == nullptr) return done(false);
   const auto found = std::make_shared<Result<Bytes>>(Bytes());
@@ -251,7 +251,7 @@ void Site::read_list(Freshness freshness, const std::function<void(bool)>& done)
   freshness == Freshness::local ? group->read_local(read) : group->read_state(read);
 }
 
-void Site::search() {
+void LocalHost::search() {
   const auto answers = setup_.find_hosts ? setup_.find_hosts() : std::vector<FoundHost>();
   const ClusterId cluster = manager_.options().cluster;
   if (!answers.empty()) has_found_other_cluster_ = has_other_cluster(cluster, answers);
@@ -264,7 +264,7 @@ void Site::search() {
 
 /// A replica that replays its log shows lists that are older than the stored addresses. A write
 /// that fails is not repeated, because the next list brings the addresses again.
-void Site::store_addresses() {
+void LocalHost::store_addresses() {
   if (list_->hosts.empty() || (list_->version < addresses_.version && !is_list_current_)) return;
   HostList next{list_->version};
   for (const auto& [host, listed] : list_->hosts)
@@ -277,7 +277,7 @@ void Site::store_addresses() {
 }
 
 /// A contact counts until the list has the same address for it.
-void Site::connect() {
+void LocalHost::connect() {
   store_addresses();
   std::map<NodeId, std::vector<std::string>> urls;
   for (const HostList* known : {&std::as_const(addresses_), list_.get()}) {
@@ -315,35 +315,35 @@ void Site::connect() {
   links.set_listed(std::move(urls));
 }
 
-std::vector<NodeId> Site::peers() const {
+std::vector<NodeId> LocalHost::peers() const {
   std::vector<NodeId> hosts = links().hosts();
   std::erase_if(
       hosts, [this](NodeId host) { return links().is_foreign(host) || is_former_founder(host); });
   return hosts;
 }
 
-void Site::never_found(GroupId group) {
+void LocalHost::never_found(GroupId group) {
   engine_.hub().record_departure(group);
   engine_.schedule_turn();
 }
 
-bool Site::is_left_behind(GroupId group) const {
+bool LocalHost::is_left_behind(GroupId group) const {
   const History listed = list_->history_of(group);
   const auto found = listed.era == 0 ? nullptr : find(group);
   return found != nullptr && found->replica().driver().has_been_member() &&
          listed.supersedes(history_of(found->replica().driver()));
 }
 
-std::shared_ptr<runtime::Group> Site::running(GroupId group) const {
+std::shared_ptr<runtime::Group> LocalHost::running(GroupId group) const {
   return is_impostor() || list_->is_removed(group) || is_left_behind(group) ? nullptr : find(group);
 }
 
-std::shared_ptr<runtime::Group> Site::find(GroupId group) const {
+std::shared_ptr<runtime::Group> LocalHost::find(GroupId group) const {
   auto found = engine_.is_finished() ? nullptr : engine_.find(group);
   return found != nullptr && found->replica().driver().takes_requests() ? found : nullptr;
 }
 
-std::uint64_t Site::ticks_in(std::chrono::nanoseconds time) const {
+std::uint64_t LocalHost::ticks_in(std::chrono::nanoseconds time) const {
   return static_cast<std::uint64_t>(time / engine_.options().heartbeat_interval);
 }
 
