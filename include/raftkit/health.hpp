@@ -35,9 +35,8 @@ enum class UntilRepaired : std::uint8_t {
   /// The replica applies no commands, and answers its callers with Errc::damaged.
   stop_serving,
   /// The replica stays healthy until another member's state has arrived whole, however long there
-  /// is
-  /// no source. This is for a state machine that verifies all that it reads, and so never gives a
-  /// wrong answer.
+  /// is no source. This is for a state machine that verifies all that it reads, and so never gives
+  /// a wrong answer.
   keep_serving,
 };
 

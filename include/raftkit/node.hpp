@@ -411,8 +411,7 @@ class Node {
   /// - proposal_dropped: Another change was under way, or the leader has refused a change that this
   ///   follower forwarded.
   /// - not_caught_up: The change would remove the last healthy copy of the state, or leave no
-  /// quorum
-  ///   of voters that have not failed.
+  ///   quorum of voters that have not failed.
   /// - command_too_large: The context exceeds NodeOptions::max_command_bytes, or the membership
   ///   would exceed kMaxMembershipBytes.
   /// - Those of async_propose().
