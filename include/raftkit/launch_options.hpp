@@ -146,7 +146,8 @@ struct LaunchOptions {
 struct HostLaunchOptions {
   /// The host's name, directory, addresses and other command-line options. launch_host() completes
   /// and validates them. It refuses the options that concern a single group: --force-new-cluster,
-  /// --initial-backup, --backup-file and --log-storage leveldb.
+  /// --backup-file, --log-storage leveldb, those of witnesses, and without `placement`
+  /// --initial-backup.
   config::MemberOptions member;
   /// Changes the HostOptions that launch_host() has derived. An example is `[](HostOptions& host) {
   /// host.apply_threads = 4; }`. It must not change `cluster`, `self.id` or `self.store`.
