@@ -1,7 +1,6 @@
 #include "rocks/entry_tree.hpp"
 
 #include <algorithm>
-#include <rocksdb/memtablerep.h>
 #include <span>
 #include <utility>
 
@@ -35,10 +34,14 @@ InternalKey::InternalKey(std::string_view bytes)
   if (user_.size() < sizeof(head_)) head_ &= ~(~std::uint64_t{0} >> (8 * user_.size()));
 }
 
+/// RocksDB declares GetLengthPrefixedSlice() for this, but not every release exports it.
 InternalKey InternalKey::in_entry(const char* entry) {
-  const auto size = static_cast<unsigned char>(*entry);
-  return InternalKey(size < 0x80 ? std::string_view(std::next(entry), size)
-                                 : rocksdb::GetLengthPrefixedSlice(entry).ToStringView());
+  std::size_t size = 0;
+  for (unsigned shift = 0;; shift += 7) {
+    const auto byte = static_cast<unsigned char>(*std::exchange(entry, std::next(entry)));
+    size |= std::size_t{byte & 0x7FU} << shift;
+    if (byte < 0x80) return InternalKey(std::string_view(entry, size));
+  }
 }
 
 bool InternalKey::operator<(const InternalKey& other) const {
