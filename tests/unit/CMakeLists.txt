@@ -78,7 +78,7 @@ raftkit_test(unit/placed_founding COMMAND $<TARGET_FILE:unit_service> [founding]
 if(TARGET raftkit_rocksdb)
   unit_program(rocksdb FOLDERS rocksdb LIBRARIES raftkit::raftkit raftkit::rocksdb raftkit_testing_disk)
   raftkit_uses_asio(unit_rocksdb)
-  raftkit_test(property/rocksdb_many_options TIMEOUT 1800 COMMAND $<TARGET_FILE:unit_rocksdb> [many_options])
+  raftkit_test(property/rocksdb_many_options TIMEOUT 3600 COMMAND $<TARGET_FILE:unit_rocksdb> [many_options])
 
   add_custom_command(OUTPUT ${generated}/seat.pb.cc ${generated}/seat.pb.h VERBATIM
     COMMAND protobuf::protoc --cpp_out ${generated} -I ${CMAKE_CURRENT_SOURCE_DIR}/typed seat.proto

@@ -32,10 +32,11 @@ TEST_CASE("A replica holds the commands of others, until somebody needs them") {
   REQUIRE(group.delay() == ApplyDelay::until_tick);
 
   SECTION("its own command, once that is committed") {
-    group.hold(1, DriverGroup::Port::network);
+    group.hold(1, DriverGroup::Port::disk);
+    group.hold(3, DriverGroup::Port::disk);
     group.commit(2);
     CHECK(group.delay() == ApplyDelay::until_tick);
-    group.resume(1, DriverGroup::Port::network);
+    group.resume(1, DriverGroup::Port::disk);
     group.settle();
   }
   SECTION("a read") {
