@@ -1,7 +1,7 @@
 # What README.md shows has to compile.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/README.md)
 file(READ ${PROJECT_SOURCE_DIR}/README.md readme)
-string(REGEX MATCH "```cpp\n(.*)\n```\n\n```cmake" found "${readme}")
+string(REGEX MATCH "```cpp\n([^`]*)\n```" found "${readme}")
 if(NOT found)
   message(FATAL_ERROR "README.md shows no example any more")
 endif()
