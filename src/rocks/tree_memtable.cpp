@@ -130,6 +130,7 @@ class TreeMemtable final : public rocksdb::MemTableRep {
            void* argument,
            bool (*take)(void*, const char*)) override {
     alignas(LentCursor) std::array<std::byte, sizeof(LentCursor)> memory{};
+    // NOLINTNEXTLINE(cppcoreguidelines-owning-memory): `memory` owns it
     lent() = ::new (memory.data()) LentCursor(tree_);
     MemTableRep::Get(key, argument, take);
     lent() = nullptr;

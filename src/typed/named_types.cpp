@@ -60,7 +60,8 @@ std::string parts_in(std::string_view signature) {
   int depth = 0;
   for (const char each : signature.substr(signature.rfind(before) + before.size())) {
     const bool was_in_name = std::exchange(is_in_name, kNameCharacters.contains(each));
-    if (is_in_name) name = was_in_name ? name + each : std::string(1, each);
+    if (is_in_name && !was_in_name) name.clear();
+    if (is_in_name) name += each;
     if (std::string_view("<({").contains(each)) ++depth;
     if (std::string_view(">)}").contains(each)) --depth;
     if (depth > 1 || (depth == 1 && each != ',')) continue;

@@ -339,9 +339,9 @@ constexpr const char* signature_with_parts() {
 
 /// It never holds a value. Only the addresses of the fields are used.
 template <class T>
-union Unmade {
+union Unmade {  // NOLINT(cppcoreguidelines-special-member-functions): it is never copied
   constexpr Unmade() : none() {}
-  constexpr ~Unmade() {}  // NOLINT(*-member-functions,modernize-use-equals-default)
+  constexpr ~Unmade() {}  // NOLINT(modernize-use-equals-default): that one would be deleted
 
   char none;
   T value;

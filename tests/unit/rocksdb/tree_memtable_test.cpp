@@ -72,6 +72,13 @@ std::string draw_key(std::mt19937_64& random) {
   return key;
 }
 
+void move_iterator(rocksdb::Iterator& row, std::uint64_t how, const std::string& key) {
+  if (how < 2) row.Seek(key);
+  if (how == 2 || how == 3) row.SeekForPrev(key);
+  if (how == 4) key.size() % 2 == 0 ? row.SeekToFirst() : row.SeekToLast();
+  if (how > 4 && row.Valid()) how % 2 == 0 ? row.Next() : row.Prev();
+}
+
 /// Returns all that the reads have seen. The iterator stays open across writes.
 std::vector<std::string> play(rocksdb::DB& db, std::uint64_t seed) {
   std::mt19937_64 random(seed);
@@ -87,10 +94,7 @@ std::vector<std::string> play(rocksdb::DB& db, std::uint64_t seed) {
     if (what == 17 && random() % 100 == 0) require(db.Flush({}));
     if (what == 18) row.reset(db.NewIterator({}));
     if (what == 19 || what == 20) require(db.Get({}, key, &value));
-    if (what == 21 || what == 22) row->Seek(key);
-    if (what == 23 || what == 24) row->SeekForPrev(key);
-    if (what == 25) random() % 2 == 0 ? row->SeekToFirst() : row->SeekToLast();
-    if (what > 25 && row->Valid()) what % 2 == 0 ? row->Next() : row->Prev();
+    if (what > 20) move_iterator(*row, what - 21, key);
     seen.push_back(value + (row->Valid() ? row->key().ToString() + row->value().ToString() : "-"));
   }
   return seen;
@@ -107,6 +111,14 @@ TEST_CASE("The tree answers random reads and seeks as the skip list does") {
   CHECK(std::ranges::mismatch(seen, expected).in1 - seen.begin() == std::ssize(expected));
 }
 
+int count_rows(rocksdb::DB& db, bool goes_back) {
+  const std::unique_ptr<rocksdb::Iterator> row(db.NewIterator({}));
+  int count = 0;
+  for (goes_back ? row->SeekToLast() : row->SeekToFirst(); row->Valid(); ++count)
+    goes_back ? row->Prev() : row->Next();
+  return count;
+}
+
 TEST_CASE("Readers on other threads miss no row while the tree grows to four levels") {
   constexpr int rows = 40'000;
   const Store store(Kind::tree);
@@ -118,10 +130,7 @@ TEST_CASE("Readers on other threads miss no row while the tree grows to four lev
       known = written;
       std::string value;
       if (known > 0 && !store.db->Get({}, key_of(known / 2), &value).ok()) ++mistakes;
-      const std::unique_ptr<rocksdb::Iterator> row(store.db->NewIterator({}));
-      int count = 0;
-      for (goes_back ? row->SeekToLast() : row->SeekToFirst(); row->Valid(); ++count)
-        goes_back ? row->Prev() : row->Next();
+      const int count = count_rows(*store.db, goes_back);
       if (count < known || count > rows) ++mistakes;
     }
   };
