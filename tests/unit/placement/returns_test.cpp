@@ -95,14 +95,14 @@ TEST_CASE("A host with data from before the origins takes one only from a list t
   const PlacementOptions options = std::exchange(cluster.placement, std::nullopt).value();
   cluster.found();
   VirtualHost& host = cluster[0];
-  placement::Site site(host.manager(), {options, {}});
+  placement::LocalHost local_host(host.manager(), {options, {}});
   placement::HostList list{.version = {Term{1}, Index{5}}, .origin = 77};
   const bool is_named = GENERATE(false, true);
   if (is_named) list.hosts[host.id()] = {host.self()};
 
-  site.adopt(base::encode_record(list));
+  local_host.adopt(base::encode_record(list));
 
-  CHECK(site.origin() == (is_named ? 77 : 0));
+  CHECK(local_host.origin() == (is_named ? 77 : 0));
 }
 
 TEST_CASE("Hosts that a recovery has left behind set their replicas aside, and get new ones") {
