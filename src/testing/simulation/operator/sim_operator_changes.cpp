@@ -148,6 +148,8 @@ bool SimOperator::move(SimGroup& group, std::uint32_t voter, std::uint32_t choic
 // --- witnesses
 
 bool SimOperator::lacks_witness(const SimGroup& group) const {
+  // A lone voter would need the vote of an owned witness, which only a leader can invite.
+  if (world_.options.owned && group.membership().voters.size() == 1) return false;
   return world_.options.witness &&
          std::ranges::none_of(group.membership().members, [&](const Member& each) {
            return group.replicas.at(each.id)->is_witness();
