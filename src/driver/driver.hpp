@@ -175,7 +175,7 @@ class Driver final : public DriverState,
   /// Leaves the proposals out.
   [[nodiscard]] bool has_other_callers() const;
   [[nodiscard]] bool holds_messages() const { return !outgoing_.is_empty(); }
-  /// `is_watched` says that somebody may notice a command without asking this driver.
+  /// `is_watched` says that a watch or the application may notice a command by itself.
   [[nodiscard]] ApplyDelay apply_delay(bool is_watched) const;
   /// `leader` says that `entry`, which is of its own term, is committed. It expects no reply.
   void on_committed(NodeId leader, StoreId store, EntryId entry);

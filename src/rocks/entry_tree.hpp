@@ -27,7 +27,7 @@ class InternalKey {
   std::uint64_t head_;
 };
 
-/// It only grows, and does not own the entries. Owner: whoever holds the memtable's mutex.
+/// It only grows, and does not own the entries. Owner: the thread that holds the memtable's mutex.
 class EntryTree {
   struct Node;
 

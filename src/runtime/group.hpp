@@ -174,7 +174,7 @@ class Group final : private hub::ReplicaPorts,
   [[nodiscard]] SnapshotTransfers& transfers() { return transfers_; }
   [[nodiscard]] BackupTasks& backups() { return backups_; }
   [[nodiscard]] GroupWatches& watches() { return watches_; }
-  /// Lets committed commands be applied as soon as somebody may need them.
+  /// Lets committed commands be applied as soon as a caller or a watch may need them.
   void review_apply_delay();
 
   // --- Only the strand makes these.

@@ -26,7 +26,7 @@ struct BusyGroup : DriverGroup {
   ApplyDelay delay() { return node(2).apply_delay(/*is_watched=*/false); }
 };
 
-TEST_CASE("A replica holds the commands of others, until somebody needs them") {
+TEST_CASE("A replica holds the commands of others, until a caller or Raft needs them") {
   BusyGroup group;
   group.commit(3);
   REQUIRE(group.delay() == ApplyDelay::until_tick);
